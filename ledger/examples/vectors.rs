@@ -1,8 +1,8 @@
-//! Writes the test vectors into the directory given as argument:
+//! Writes the protocol test vectors to the given directory:
 //! `cargo run -p hundi-ledger --example vectors -- docs/vectors`.
 //!
-//! The test `vectors` of this crate fails when the files differ from what this writes, so a change
-//! of the encoding is seen in review as a change of the files.
+//! This crate's `vectors` test fails if the committed files differ from this output, so that any
+//! encoding change is visible in code review.
 #![allow(clippy::unwrap_used, missing_docs, dead_code)]
 
 #[path = "../tests/it/vectors/build.rs"]

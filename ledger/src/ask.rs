@@ -6,21 +6,21 @@
 use crate::id::{AuthorId, Hash, NetworkId, Signature};
 use crate::sign::{self, SecretKey, SignatureError};
 
-/// Seconds for which a question may be on its way, by the bank's clock.
+/// Maximum difference between a request's timestamp and the bank's clock, in seconds.
 pub const ASKING_SECONDS_MAX: u64 = 300;
 
-/// A question.
+/// The signed fields of a device's request to its bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeviceRequest<'a> {
-    /// The network.
+    /// The network in which the signature is valid.
     pub network: NetworkId,
-    /// Who asks.
+    /// The device that signs the request.
     pub author: AuthorId,
-    /// Where the device finds the bank, as its browser says.
+    /// The bank's web origin as the device's browser reports it, such as `https://pay.example.org`.
     pub origin: &'a str,
-    /// What is asked, in words of whoever answers.
+    /// The operation requested, in a format that the receiving endpoint defines.
     pub what: &'a str,
-    /// When, Unix seconds by the bank's clock.
+    /// Signing time by the bank's clock, in Unix seconds.
     pub at: u64,
 }
 
@@ -37,20 +37,21 @@ impl DeviceRequest<'_> {
         Hash(*hasher.finalize().as_bytes())
     }
 
-    /// Signs with the device's key.
+    /// Signs the request with the device's key.
     pub fn sign(&self, key: &SecretKey) -> Signature {
         key.sign(&self.hash())
     }
 
-    /// Checks what the device has signed.
+    /// Verifies the device's signature. Check the timestamp separately with [`Self::is_fresh`].
     ///
     /// # Errors
-    /// When it has not signed this.
+    /// Returns [`SignatureError`] if `author` did not sign exactly this request.
     pub fn verify(&self, signature: &Signature) -> Result<(), SignatureError> {
         sign::verify(&self.author.key, &self.hash(), signature)
     }
 
-    /// Whether the question is as fresh as it has to be.
+    /// Returns whether the timestamp is within [`ASKING_SECONDS_MAX`] of `now`, which limits
+    /// replay.
     pub fn is_fresh(&self, now: u64) -> bool {
         self.at.abs_diff(now) <= ASKING_SECONDS_MAX
     }

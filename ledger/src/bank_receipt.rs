@@ -15,9 +15,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::BASE32_NOPAD;
 use thiserror::Error;
 
-/// The start of every receipt code.
+/// Prefix of every receipt code.
 pub const PREFIX: &str = "RECEIPT:";
-/// The most devices that one receipt names. More would make its QR code hard to scan.
+/// Maximum number of payee devices in one receipt. More would make its QR code hard to scan.
 pub const DEVICES_MAX: usize = 32;
 
 /// Identifies a payee's device within one receipt. See [`device_tag`].
@@ -26,17 +26,17 @@ pub type DeviceTag = [u8; 12];
 /// The signed fields of a receipt.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct BankReceipt {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
     /// The bank of both parties.
     pub bank: BankNumber,
-    /// The certificate of the signing key.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// The bank's epoch at signing.
+    /// The bank's epoch (bulletin number) at signing.
     pub epoch: u32,
     /// The payment's ID in the payee's history.
     pub payment: [u8; 16],
-    /// The currency.
+    /// The currency of `amount`.
     pub currency: Currency,
     /// The amount credited.
     pub amount: Amount,
@@ -74,7 +74,7 @@ impl BankRecord for BankReceipt {
     }
 }
 
-/// Why a device rejects a receipt code.
+/// The reason why a device rejects a receipt code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum ReceiptError {
@@ -89,8 +89,8 @@ pub enum ReceiptError {
     OtherPayee,
 }
 
-/// Hashes a device key with the payment's ID, so that a receipt does not disclose the key and two
-/// receipts do not share a tag.
+/// Returns the tag that identifies a payee's device in the receipt for `payment`. The tag is a
+/// hash, so it neither discloses the device key nor links two receipts.
 pub fn device_tag(network: &NetworkId, payment: &[u8; 16], device: &PublicKey) -> DeviceTag {
     let hash = hash_in("hundi v1 bank receipt device", network, &[payment, &device.0]);
     core::array::from_fn(|at| hash.0[at])
@@ -106,11 +106,11 @@ pub fn encode(receipt: &Signed<BankReceipt>, certificate: Option<&Signed<Certifi
     code + ":"
 }
 
-/// Finds a code in pasted text, and verifies that the bank of `device` signed it for that device.
-/// The caller must count each payment ID only once.
+/// Finds a receipt code in pasted text, and verifies that the bank of `device` signed it for that
+/// device. The caller must count each payment ID only once.
 ///
 /// # Errors
-/// See [`ReceiptError`].
+/// Returns a [`ReceiptError`] if the code is incomplete, forged or meant for another payee.
 pub fn verify(
     text: &str,
     trust: &Trust,

@@ -9,7 +9,7 @@ use crate::record::entry::Kind;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A place to about a kilometre: hundredths of a degree.
+/// A geographic location, rounded to hundredths of a degree (about a kilometre).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Place {
     /// Latitude in hundredths of a degree, north positive.
@@ -18,43 +18,43 @@ pub struct Place {
     pub longitude_centi: i16,
 }
 
-/// The plaintext of a payment.
+/// The decrypted body of a payment entry.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Payment {
-    /// Whom it pays.
+    /// The recipient of the payment.
     pub payee: AuthorId,
-    /// Which of the payee's requests it answers.
+    /// The payee's payment request that this entry pays.
     pub request: RequestId,
-    /// A word from the payer.
+    /// Free-text note from the payer.
     pub memo: Text<MEMO_BYTES_MAX>,
-    /// What for, by the network's numbering; 0 when not stated.
+    /// Spending category in the network's numbering, or 0 if unspecified.
     pub category: u8,
-    /// Where, if the payer wants to say.
+    /// Location of the payment, if the payer chose to share it.
     pub place: Option<Place>,
-    /// The group whose bill this pays, if any; or which [`Part`] of a larger payment it is.
+    /// The id of the group whose bill this pays, or an encoded [`Part`] of a split payment.
     pub group: Option<[u8; 8]>,
 }
 
-/// That a payment is one of several, which follow each other in the log and pay one sum.
+/// Marks a payment as one of several consecutive log entries that together pay one amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// How many stand before it.
+    /// Index of this part, from 0.
     pub place: u8,
-    /// What all of them pay.
+    /// Total amount of all parts.
     pub whole: Amount,
 }
 
 impl Part {
-    /// How a `group` begins that says so.
+    /// First byte of a [`Payment::group`] that encodes a part.
     const MARK: u8 = b'+';
 
-    /// As [`Payment::group`] has it; none where the sum is too large for that.
+    /// Encodes the part for [`Payment::group`]. Returns `None` if the total exceeds six bytes.
     pub fn written(self) -> Option<[u8; 8]> {
         let [a, b, c, d, e, f, 0, 0] = self.whole.minor().to_le_bytes() else { return None };
         Some([Self::MARK, self.place, a, b, c, d, e, f])
     }
 
-    /// What a [`Payment::group`] says, if it says this.
+    /// Decodes a [`Payment::group`] value. Returns `None` if it is not a valid part.
     pub fn read(group: [u8; 8]) -> Option<Self> {
         let [Self::MARK, place, a, b, c, d, e, f] = group else { return None };
         let whole = Amount::new(u64::from_le_bytes([a, b, c, d, e, f, 0, 0])).ok()?;
@@ -62,44 +62,45 @@ impl Part {
     }
 }
 
-/// The plaintext of a refund.
+/// The decrypted body of a refund entry.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Refund {
-    /// The payer of the original, who gets the money back.
+    /// The recipient of the refund: the payer of the original payment.
     pub payee: AuthorId,
     /// The header hash of the original payment.
     pub original: Hash,
-    /// What is returned.
+    /// The amount refunded.
     pub sum: Amount,
-    /// A word from the payee of the original.
+    /// Free-text note from the refunding party.
     pub memo: Text<MEMO_BYTES_MAX>,
 }
 
-/// The plaintext of a request for the next grant, sealed to the bank alone.
+/// The decrypted body of a request for the next spending grant. Only the bank can read it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct GrantRequest {
-    /// The serial that would follow.
+    /// Serial number of the requested grant.
     pub serial: Serial,
-    /// The limit asked for.
+    /// The requested spending limit.
     pub limit: Amount,
 }
 
-/// A plaintext that names whom money goes to.
+/// A decrypted entry body of any kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plaintext {
-    /// Of [`Kind::PAYMENT`].
+    /// The body of a [`Kind::PAYMENT`] entry.
     Payment(Payment),
-    /// Of [`Kind::REFUND`].
+    /// The body of a [`Kind::REFUND`] entry.
     Refund(Refund),
-    /// Of [`Kind::GRANT_REQUEST`].
+    /// The body of a [`Kind::GRANT_REQUEST`] entry.
     GrantRequest(GrantRequest),
 }
 
 impl Plaintext {
-    /// Decodes the plaintext of an entry of that kind.
+    /// Decodes the decrypted body of an entry of the given `kind`.
     ///
     /// # Errors
-    /// When the bytes are not one plaintext of that kind, or the kind has none.
+    /// Returns a [`DecodeError`] if `bytes` is not a valid body of that kind, or the kind has no
+    /// encrypted body.
     pub fn decode(kind: Kind, bytes: &[u8]) -> Result<Self, DecodeError> {
         match kind {
             Kind::PAYMENT => codec::decode(bytes, BODY_BYTES_MAX).map(Self::Payment),
@@ -109,7 +110,7 @@ impl Plaintext {
         }
     }
 
-    /// The bytes.
+    /// Returns the canonical encoding of the body.
     pub fn encode(&self) -> Vec<u8> {
         match self {
             Self::Payment(body) => codec::encode(body),
@@ -118,7 +119,7 @@ impl Plaintext {
         }
     }
 
-    /// The payee that the sealing commits to; none when the bank alone reads it.
+    /// Returns the payee to which the ciphertext commits, or `None` for a grant request.
     pub fn payee(&self) -> Option<AuthorId> {
         match self {
             Self::Payment(body) => Some(body.payee),

@@ -11,22 +11,22 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use core::ops::Deref;
 use thiserror::Error;
 
-/// Why bytes are not a record. Always final: reject the bytes; more of them will not help.
+/// An error from decoding or validating a record. It is permanent: more input will not resolve it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// More bytes than any record of this kind can have.
+    /// The input is longer than any record of this type.
     #[error("record exceeds the maximum length for its type")]
     TooLong,
-    /// The bytes end too early, are followed by others, or hold an impossible value.
+    /// The input is truncated, has trailing bytes or contains an invalid value.
     #[error("not the canonical encoding of a record")]
     NotCanonical,
-    /// A record version that this build does not know.
+    /// The record version is not supported by this build.
     #[error("unknown record version {0}")]
     Version(u8),
-    /// An item tag that this build does not know.
+    /// The item's type tag is not known to this build.
     #[error("unknown item tag {0}")]
     Tag(u8),
-    /// Every field decodes, but together they break a rule of the record, named here.
+    /// The fields decode, but violate the named validation rule.
     #[error("record violates a validation rule: {0}")]
     Rule(&'static str),
 }
@@ -34,8 +34,8 @@ pub enum DecodeError {
 /// Decodes exactly one value from `bytes`.
 ///
 /// # Errors
-/// [`DecodeError::TooLong`] above `bytes_max`, [`DecodeError::NotCanonical`] for anything but the
-/// one encoding of a value.
+/// Returns [`DecodeError::TooLong`] if the input exceeds `bytes_max`, and
+/// [`DecodeError::NotCanonical`] if it is not the canonical encoding of a `T`.
 pub fn decode<T: BorshDeserialize + BorshSerialize>(
     bytes: &[u8],
     bytes_max: usize,
@@ -51,7 +51,7 @@ pub fn decode<T: BorshDeserialize + BorshSerialize>(
     Ok(value)
 }
 
-/// Takes only the bytes that are expected next: what is written is compared, not kept.
+/// A writer that compares its input with the expected bytes instead of storing it.
 struct ComparingWriter<'a>(&'a [u8]);
 
 impl Write for ComparingWriter<'_> {
@@ -65,37 +65,40 @@ impl Write for ComparingWriter<'_> {
     }
 }
 
-/// Room that most values need: a header has 122 bytes.
+/// Initial buffer capacity, enough for most values. An entry header takes 122 bytes.
 const USUAL_BYTES: usize = 128;
 
-/// The canonical bytes of a value.
+/// Returns the canonical encoding of `value`.
+///
+/// # Panics
+/// Panics if the type's `serialize` fails, which never happens for the records of this crate.
 pub fn encode<T: BorshSerialize>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
-    // Writing to a vector cannot fail, and no `serialize` of ours returns an error of its own.
+    // Writing to a `Vec` cannot fail, and our `serialize` implementations add no errors.
     let written = value.serialize(&mut bytes);
     assert!(written.is_ok(), "encoding into memory failed");
     bytes
 }
 
-/// A list of at most `MAX` values; its length travels as u16.
+/// A list of at most `MAX` values, encoded with a `u16` length prefix.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct List<T, const MAX: usize>(Vec<T>);
 
-/// More values or bytes than the place holds.
+/// The error returned when a [`List`] or [`Text`] would exceed its maximum length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("length {given} exceeds the maximum of {max}")]
 pub struct TooMany {
-    /// How many were given.
+    /// The actual length.
     pub given: usize,
-    /// How many fit.
+    /// The maximum length.
     pub max: usize,
 }
 
 impl<T, const MAX: usize> List<T, MAX> {
-    /// A list of `values`.
+    /// Creates a list from `values`.
     ///
     /// # Errors
-    /// When there are more than `MAX`.
+    /// Returns [`TooMany`] if there are more than `MAX` values.
     pub fn new(values: Vec<T>) -> Result<Self, TooMany> {
         if values.len() > MAX {
             return Err(TooMany { given: values.len(), max: MAX });
@@ -103,7 +106,7 @@ impl<T, const MAX: usize> List<T, MAX> {
         Ok(Self(values))
     }
 
-    /// The values.
+    /// Converts the list into a `Vec`.
     pub fn into_inner(self) -> Vec<T> {
         self.0
     }
@@ -136,7 +139,7 @@ impl<T: BorshDeserialize, const MAX: usize> BorshDeserialize for List<T, MAX> {
         if length > MAX {
             return Err(Error::new(ErrorKind::InvalidData, "list too long"));
         }
-        // Grown as values arrive: a hostile length reserves nothing.
+        // Do not preallocate: the length prefix is untrusted.
         let mut values = Vec::new();
         for _ in 0..length {
             values.push(T::deserialize_reader(reader)?);
@@ -145,28 +148,28 @@ impl<T: BorshDeserialize, const MAX: usize> BorshDeserialize for List<T, MAX> {
     }
 }
 
-/// UTF-8 text of at most `MAX` ≤ 255 bytes without characters that control it; its length is one
-/// byte.
+/// UTF-8 text of at most `MAX` bytes, without control or text-direction characters. It is encoded
+/// with a one-byte length prefix, so `MAX` must not exceed 255.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Text<const MAX: usize>(String);
 
-/// Why a string is no [`Text`].
+/// The reason why a string is not a valid [`Text`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum TextError {
-    /// Too many bytes.
+    /// The string exceeds the maximum length in bytes.
     #[error(transparent)]
     TooLong(#[from] TooMany),
-    /// A control character, a separator of lines or a mark of direction, which could deceive
-    /// whoever reads the text beside an amount.
+    /// The string contains a control character, line separator or text-direction mark, which could
+    /// spoof an amount displayed next to it.
     #[error("control and text-direction characters are not allowed")]
     Control,
 }
 
 impl<const MAX: usize> Text<MAX> {
-    /// A text.
+    /// Validates and wraps a string.
     ///
     /// # Errors
-    /// When it is longer than `MAX` bytes or holds a character that could deceive.
+    /// Returns a [`TextError`] if it is longer than `MAX` bytes or contains a forbidden character.
     pub fn new(text: impl Into<String>) -> Result<Self, TextError> {
         let text = text.into();
         if text.len() > MAX {
@@ -179,8 +182,8 @@ impl<const MAX: usize> Text<MAX> {
     }
 }
 
-/// Whether a character moves what stands around it: control characters, line and paragraph
-/// separators, and the marks that turn the direction of text.
+/// Returns whether `c` can rearrange the surrounding text: a control character, a line or paragraph
+/// separator, or a bidirectional formatting mark.
 fn deceives(c: char) -> bool {
     c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

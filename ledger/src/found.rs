@@ -7,17 +7,19 @@ use core::hash::{BuildHasherDefault, Hash};
 use indexmap::IndexMap;
 use siphasher::sip::SipHasher13;
 
-/// A map that is found by hash. Strangers choose some of the keys, the author that a payment pays among
-/// them, and the seed is known to all: a weaker hash would let them choose keys that are all in one place.
+/// A hash map with a deterministic iteration order.
+///
+/// It uses SipHash because some keys, such as a payment's payee, are untrusted and the seed is
+/// public. A weaker hash would let an attacker choose colliding keys.
 pub type DeterministicMap<K, V> = IndexMap<K, V, BuildHasherDefault<SipHasher13>>;
 
-/// Entries that are reserved before they are read. The count may come from damaged bytes.
+/// Maximum number of entries preallocated when deserialising, since the count may be corrupt.
 const RESERVED_MAX: u32 = 1 << 21;
 
-/// Writes it as `borsh` writes every map.
+/// Serialises a map in Borsh's map format, in iteration order.
 ///
 /// # Errors
-/// When the writer fails.
+/// Returns an error if the writer fails or the length exceeds `u32::MAX`.
 pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
     found: &DeterministicMap<K, V>,
     writer: &mut W,
@@ -26,10 +28,10 @@ pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
     found.iter().try_for_each(|member| member.serialize(writer))
 }
 
-/// Reads what [`serialize`] wrote.
+/// Deserialises a map written by [`serialize`].
 ///
 /// # Errors
-/// When the bytes are not a map, or a key is in them twice.
+/// Returns an error if the input is malformed or contains a duplicate key.
 pub fn deserialize<K: BorshDeserialize + Hash + Eq, V: BorshDeserialize, R: Read>(
     reader: &mut R,
 ) -> IoResult<DeterministicMap<K, V>> {
@@ -60,11 +62,11 @@ mod tests {
         serialize(&found, &mut bytes).unwrap();
         let read: DeterministicMap<u16, u8> = deserialize(&mut &bytes[..]).unwrap();
         assert!(read.iter().eq(&found), "in the same order");
-        // What was written as a sorted map is read as well.
+        // A serialised `BTreeMap` also deserialises.
         let sorted: BTreeMap<u16, u8> = found.into_iter().collect();
         let mut old = borsh::to_vec(&sorted).unwrap();
         assert_eq!(deserialize::<u16, u8, _>(&mut &old[..]).unwrap(), read);
-        // The second key becomes the first.
+        // Overwrite the second key with the first to create a duplicate.
         old.copy_within(4..6, 7);
         assert!(deserialize::<u16, u8, _>(&mut &old[..]).is_err());
     }

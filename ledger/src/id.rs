@@ -35,7 +35,7 @@ macro_rules! bytes_type {
     };
 }
 
-/// Text that is not the lowercase hexadecimal form of an identifier.
+/// The error returned when text is not an identifier in lowercase hexadecimal of the right length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not an identifier in lowercase hexadecimal of the right length")]
 pub struct ParseIdError;
@@ -45,27 +45,28 @@ bytes_type!(
     Hash, 32
 );
 bytes_type!(
-    /// The hash of a network definition; every other hash and signature covers it.
+    /// The hash of a network definition. Record ids and signatures cover it, so they cannot be
+    /// replayed in another network.
     NetworkId, 32
 );
 bytes_type!(
-    /// An Ed25519 public key in its 32-byte encoding. Not yet checked to be one that signs.
+    /// An encoded Ed25519 public key, not necessarily valid. See [`crate::sign::check_key`].
     PublicKey, 32
 );
 bytes_type!(
-    /// An X25519 public key (RFC 7748), used for sealing only.
+    /// An X25519 public key (RFC 7748), used only for encryption (sealing).
     SealingKey, 32
 );
 bytes_type!(
-    /// An Ed25519 signature. Outside every id: one thing can be signed in many ways.
+    /// An Ed25519 signature. Record ids exclude it, because a message has many valid signatures.
     Signature, 64
 );
 bytes_type!(
-    /// The number of one payment request of one payee, random.
+    /// The random id of a payee's payment request.
     RequestId, 8
 );
 
-/// The number of a bank in its network.
+/// The number that identifies a bank within its network.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
@@ -77,7 +78,7 @@ impl fmt::Display for BankNumber {
     }
 }
 
-/// The serial of a grant within its author. Serial 0 is the enrolment grant.
+/// The serial number of a grant, counted per author. Serial 0 is the enrolment grant.
 #[derive(
     Clone,
     Copy,
@@ -94,7 +95,8 @@ impl fmt::Display for BankNumber {
 pub struct Serial(pub u16);
 
 impl Serial {
-    /// The enrolment grant: limit 0, lives as long as the key, certifies it.
+    /// Serial of the enrolment grant, which certifies a key for its lifetime and allows no
+    /// spending.
     pub const ENROLMENT: Serial = Serial(0);
 }
 
@@ -104,20 +106,20 @@ impl fmt::Display for Serial {
     }
 }
 
-/// An author: the pair of a home bank and a signing key. A record of (B, key) says nothing about
-/// (A, key).
+/// The identity of a device that signs a log: its home bank and signing key. The same key at
+/// another bank is a different author.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 pub struct AuthorId {
-    /// The home bank, the only judge of this author's log.
+    /// The home bank, which alone settles this author's entries.
     pub bank: BankNumber,
     /// The key that signs the log.
     pub key: PublicKey,
 }
 
 impl AuthorId {
-    /// The 34 bytes of its encoding: bank, key.
+    /// Returns the 34-byte encoding: the little-endian bank number, then the key.
     pub fn to_bytes(&self) -> [u8; 34] {
         let mut bytes = [0; 34];
         bytes[..2].copy_from_slice(&self.bank.0.to_le_bytes());
@@ -140,7 +142,7 @@ impl core::str::FromStr for AuthorId {
     }
 }
 
-/// The hash of `parts`, one after the other, in the domain `context` of network `network`.
+/// Hashes the network id and the concatenated `parts`, with `context` as the domain separator.
 pub(crate) fn hash_in(context: &'static str, network: &NetworkId, parts: &[&[u8]]) -> Hash {
     let mut hasher = blake3::Hasher::new_derive_key(context);
     hasher.update(&network.0);

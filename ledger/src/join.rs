@@ -10,19 +10,19 @@ use crate::sign::{self, SecretKey, SignatureError};
 use alloc::format;
 use alloc::string::String;
 
-/// Bytes of an invitation's secret.
+/// Length of an invitation secret, in bytes.
 pub const INVITATION_BYTES: usize = 16;
 
-/// A device that joins.
+/// The fields that a new device signs to enrol with a bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JoiningDevice<'a> {
-    /// The network.
+    /// The network that the device joins.
     pub network: NetworkId,
     /// The bank and the device's signing key.
     pub author: AuthorId,
-    /// Its sealing key.
+    /// The device's X25519 encryption key.
     pub sealing: SealingKey,
-    /// Where it found the bank, as its browser says: `https://pay.example.org`.
+    /// The bank's web origin as the device's browser reports it, such as `https://pay.example.org`.
     pub origin: &'a str,
     /// The invitation's secret.
     pub invitation: [u8; INVITATION_BYTES],
@@ -36,20 +36,21 @@ impl JoiningDevice<'_> {
         *hasher.finalize().as_bytes()
     }
 
-    /// Signs with the device's key.
+    /// Signs the enrolment with the device's key.
     pub fn sign(&self, key: &SecretKey) -> Signature {
         key.sign(&Hash(self.hash("hundi v1 join")))
     }
 
-    /// Checks what the device has signed.
+    /// Verifies the device's enrolment signature.
     ///
     /// # Errors
-    /// When it has not signed this.
+    /// Returns [`SignatureError`] if `author` did not sign exactly these fields.
     pub fn verify(&self, signature: &Signature) -> Result<(), SignatureError> {
         sign::verify(&self.author.key, &Hash(self.hash("hundi v1 join")), signature)
     }
 
-    /// What the device shows and the bank's clerk types: `042 117`.
+    /// Returns the six-digit confirmation code, such as `042 117`, that the device displays and the
+    /// bank's clerk enters.
     pub fn digits(&self) -> String {
         let [a, b, c, d, ..] = self.hash("hundi v1 join digits");
         let number = u32::from_le_bytes([a, b, c, d]) % 1_000_000;

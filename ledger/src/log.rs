@@ -12,24 +12,27 @@ use crate::record::proof::Claim;
 use borsh::{BorshDeserialize, BorshSerialize};
 use thiserror::Error;
 
-/// Why the author may not sign.
+/// The reason why a new entry cannot be drafted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DraftError {
-    /// An entry of this key that this device does not know exists: it never signs with it again.
+    /// The key has signed an entry elsewhere, so this device must never sign with it again.
     #[error("this key was used elsewhere: enrol a new key")]
     Stopped,
     /// The grant's serial is below one already used, or was closed.
     #[error("grant {0} is closed; use a newer one")]
     Closed(Serial),
-    /// Sequence numbers are used up.
+    /// The log's sequence numbers are exhausted.
     #[error("the log is full")]
     Full,
-    /// The total would not fit.
+    /// The grant's running total would overflow.
     #[error(transparent)]
     Amount(#[from] AmountError),
 }
 
-/// Where one log of an author stands.
+/// The signing state of one of an author's logs: its last entry, and whether signing has stopped.
+///
+/// To add an entry, call [`Log::draft`], seal the body and sign the header, then call
+/// [`Log::append`].
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Log {
     author: AuthorId,
@@ -39,41 +42,44 @@ pub struct Log {
 }
 
 impl Log {
-    /// The empty log of a new key.
+    /// Creates an empty log for a new key.
     pub fn new(author: AuthorId, class: Class) -> Self {
         Self { author, class, last: None, stopped: false }
     }
 
-    /// The author.
+    /// Returns the author that signs this log.
     pub fn author(&self) -> AuthorId {
         self.author
     }
 
-    /// What the last entry claims, if there is one.
+    /// Returns the claim of the last entry, or `None` if the log is empty.
     pub fn last(&self) -> Option<&Claim> {
         self.last.as_ref()
     }
 
-    /// Whether the author must never sign with this key again.
+    /// Returns whether [`Log::stop`] has permanently disabled signing.
     pub fn is_stopped(&self) -> bool {
         self.stopped
     }
 
-    /// The next sequence number; none when they are used up.
+    /// Returns the next sequence number, or `None` if they are exhausted.
     pub fn next_sequence(&self) -> Option<u32> {
         self.last.map_or(Some(0), |last| last.sequence().checked_add(1))
     }
 
-    /// What the grant of that serial has promised so far.
+    /// Returns the total spent under grant `serial`, or zero if the last entry used another grant.
     pub fn spent_total(&self, serial: Serial) -> Amount {
         self.last.filter(|last| last.serial == serial).map_or(Amount::ZERO, |last| last.spent_total)
     }
 
-    /// The header that would follow, with `body_hash` still zero: the body is sealed to the head,
-    /// and its hash filled in afterwards.
+    /// Returns the header of the next entry, without changing the log.
+    ///
+    /// Its `body_hash` is zero. The caller seals the body against [`Header::head`], then fills in
+    /// the hash.
     ///
     /// # Errors
-    /// When the author may not sign it.
+    /// Returns a [`DraftError`] if the log is stopped or full, the grant is closed, or the total
+    /// overflows.
     pub fn draft(
         &self,
         kind: Kind,
@@ -110,8 +116,8 @@ impl Log {
         })
     }
 
-    /// Takes the entry that was signed from the draft. Returns whether it follows; if not, the log
-    /// is unchanged.
+    /// Advances the log past a signed entry. Returns `false`, and changes nothing, if the entry
+    /// does not directly follow the last one or the log is stopped.
     #[must_use]
     pub fn append(&mut self, claim: Claim) -> bool {
         let follows = claim.kind.class() == self.class
@@ -129,7 +135,8 @@ impl Log {
         follows && !self.stopped
     }
 
-    /// Stops for good: an entry of this key has appeared that this device did not sign.
+    /// Permanently disables signing. Call it on seeing an entry under this key that this device did
+    /// not sign.
     pub fn stop(&mut self) {
         self.stopped = true;
     }

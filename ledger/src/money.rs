@@ -9,25 +9,26 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use core::fmt;
 use thiserror::Error;
 
-/// An amount in minor units (paisa, cents), at most 2^48 − 1. Six bytes, little-endian, on the wire.
+/// An amount in minor units (paisa, cents), at most 2^48 − 1. It is encoded as six little-endian
+/// bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Amount(u64);
 
-/// A result of money arithmetic that is not an [`Amount`]: reject what caused it.
+/// The error returned when a value or arithmetic result is outside the range of [`Amount`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("amount outside 0 to 2^48 - 1 minor units")]
 pub struct AmountError;
 
 impl Amount {
-    /// Nothing.
+    /// The zero amount.
     pub const ZERO: Amount = Amount(0);
-    /// The largest amount that the wire can state: 2^48 − 1 minor units.
+    /// The largest encodable amount: 2^48 − 1 minor units.
     pub const MAX: Amount = Amount((1 << 48) - 1);
 
-    /// An amount of `minor` minor units.
+    /// Creates an amount from a number of minor units.
     ///
     /// # Errors
-    /// When `minor` is above [`Amount::MAX`].
+    /// Returns [`AmountError`] if `minor` exceeds [`Amount::MAX`].
     pub const fn new(minor: u64) -> Result<Self, AmountError> {
         if minor > Self::MAX.0 {
             return Err(AmountError);
@@ -35,20 +36,20 @@ impl Amount {
         Ok(Self(minor))
     }
 
-    /// The count of minor units.
+    /// Returns the amount in minor units.
     pub const fn minor(self) -> u64 {
         self.0
     }
 
-    /// Whether this is nothing.
+    /// Returns whether the amount is zero.
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }
 
-    /// The sum.
+    /// Adds two amounts.
     ///
     /// # Errors
-    /// When the sum is above [`Amount::MAX`].
+    /// Returns [`AmountError`] if the sum exceeds [`Amount::MAX`].
     pub const fn add(self, other: Self) -> Result<Self, AmountError> {
         match self.0.checked_add(other.0) {
             Some(sum) => Self::new(sum),
@@ -56,10 +57,10 @@ impl Amount {
         }
     }
 
-    /// The difference.
+    /// Subtracts `other` from this amount.
     ///
     /// # Errors
-    /// When `other` is larger.
+    /// Returns [`AmountError`] if the result would be negative.
     pub const fn sub(self, other: Self) -> Result<Self, AmountError> {
         match self.0.checked_sub(other.0) {
             Some(difference) => Ok(Self(difference)),
@@ -67,10 +68,10 @@ impl Amount {
         }
     }
 
-    /// `percent` hundredths of this amount, rounded down; `percent` above 100 counts as 100.
+    /// Returns a percentage of this amount, rounded down. `percent` is clamped to 100.
     pub const fn percent(self, percent: u8) -> Self {
         let percent = if percent > 100 { 100 } else { percent };
-        // 2^48 × 100 is far below 2^64.
+        // Cannot overflow: 2^48 × 100 is far below 2^64.
         Self(self.0 * percent as u64 / 100)
     }
 }
@@ -95,21 +96,21 @@ impl BorshDeserialize for Amount {
     }
 }
 
-/// An ISO 4217 alphabetic code: three letters A to Z. Whether the code is assigned is checked
-/// where people type it and where a bank issues a grant.
+/// An ISO 4217 alphabetic currency code: three letters A to Z. This type does not check that the
+/// code is assigned; input forms and the issuing bank do.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Currency([u8; 3]);
 
-/// Text that is not three letters A to Z.
+/// The error returned when a currency code is not three letters A to Z.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("a currency is three letters A to Z, as in ISO 4217")]
 pub struct CurrencyError;
 
 impl Currency {
-    /// A currency by its code.
+    /// Parses a currency code, such as `INR`.
     ///
     /// # Errors
-    /// When `code` is not three letters A to Z.
+    /// Returns [`CurrencyError`] unless `code` is three upper-case ASCII letters.
     pub fn new(code: &str) -> Result<Self, CurrencyError> {
         let bytes: [u8; 3] = code.as_bytes().try_into().map_err(|_| CurrencyError)?;
         Self::from_bytes(bytes)
@@ -119,7 +120,7 @@ impl Currency {
         if bytes.iter().all(u8::is_ascii_uppercase) { Ok(Self(bytes)) } else { Err(CurrencyError) }
     }
 
-    /// The code as text.
+    /// Returns the three-letter code.
     pub fn code(&self) -> String {
         self.0.iter().map(|b| char::from(*b)).collect()
     }

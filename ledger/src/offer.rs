@@ -7,34 +7,34 @@ use crate::record::entry::SignedHeader;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Items besides the entry: two certificates, the enrolment grant, the grant, the checkpoint, the
-/// bulletin, and room for one more certificate.
+/// Maximum number of supporting records in an offer: two certificates, the enrolment grant, the
+/// spending grant, the checkpoint and the bulletin, with room to spare.
 pub const OFFER_ITEMS_MAX: usize = 8;
-/// Bytes of the largest offer.
+/// Maximum size of an encoded offer, in bytes.
 pub const OFFER_BYTES_MAX: usize = 2 * ITEM_BYTES_MAX;
 
-/// A payment with what its payee needs to judge it.
+/// A payment entry bundled with the records that its payee needs to verify it offline.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Offer {
-    /// Encoded items in the order in which they can be applied: certificates, grant, checkpoint.
+    /// Encoded supporting items in dependency order: certificates, grants, checkpoint.
     pub records: List<List<u8, ITEM_BYTES_MAX>, OFFER_ITEMS_MAX>,
-    /// The header before the entry, unless the entry is the author's first or directly after the
-    /// checkpoint's frontier.
+    /// The preceding header in the payer's log. It is omitted if the entry is the first, or
+    /// directly follows the checkpoint's settled frontier.
     pub previous: Option<SignedHeader>,
-    /// The entry, an encoded item.
+    /// The payment entry, encoded as an item.
     pub entry: List<u8, ITEM_BYTES_MAX>,
 }
 
 impl Offer {
-    /// Decodes an offer; nothing in it is verified.
+    /// Decodes an offer without verifying its contents.
     ///
     /// # Errors
-    /// When the bytes are not the one encoding of an offer.
+    /// Returns a [`DecodeError`] if `bytes` is not the canonical encoding of an offer.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         codec::decode(bytes, OFFER_BYTES_MAX)
     }
 
-    /// The bytes.
+    /// Returns the canonical encoding of the offer.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }

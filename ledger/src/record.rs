@@ -24,38 +24,41 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use core::ops::Deref;
 
-/// The record version that this build writes and reads, the first byte of every record.
+/// The record format version that this build reads and writes. It is the first byte of every
+/// record.
 pub const VERSION: u8 = 1;
 
-/// Bytes of an Ed25519 signature.
+/// Length of an Ed25519 signature, in bytes.
 pub const SIGNATURE_BYTES: usize = 64;
 
-/// A record whose signature covers all of its bytes and stands behind them.
+/// A record that is encoded as its fields, followed by one signature over all of them.
 pub trait Record: BorshSerialize + BorshDeserialize {
-    /// The domain of its id.
+    /// The BLAKE3 context string that separates this type's ids from those of other types.
     const CONTEXT: &'static str;
 
-    /// The rules that its fields keep among themselves.
+    /// Validates the record's fields, independently of other records.
     ///
     /// # Errors
-    /// The rule that is broken.
+    /// Returns [`DecodeError::Rule`] with the violated rule.
     fn check(&self) -> Result<(), DecodeError>;
 }
 
-/// A record that its bank signs with a certified key.
+/// A record that a bank signs with an online key certified by its root key.
 pub trait BankRecord: Record {
-    /// The role that the signing certificate must have, one of
-    /// [`certificate::ROLE_ISSUE`], [`certificate::ROLE_SETTLE`].
+    /// The role that the signing certificate must have: [`certificate::ROLE_ISSUE`] or
+    /// [`certificate::ROLE_SETTLE`].
     const ROLE: u8;
-    /// The bank that signs.
+    /// Returns the signing bank.
     fn bank(&self) -> BankNumber;
-    /// The number of the certificate that names the signing key.
+    /// Returns the number of the certificate for the signing key.
     fn certificate(&self) -> u16;
-    /// The bank's epoch at signing, which a later certificate may bound.
+    /// Returns the bank's epoch (bulletin number) at signing. A later certificate can revoke
+    /// records signed after a given epoch.
     fn epoch(&self) -> u32;
 }
 
-/// A record with its id and signature: well formed, but nobody has verified the signature.
+/// A well-formed record with its id and signature. The signature is trusted only once the value is
+/// wrapped in [`Verified`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signed<T> {
     id: Hash,
@@ -64,10 +67,11 @@ pub struct Signed<T> {
 }
 
 impl<T: Record> Signed<T> {
-    /// Decodes a record and the signature behind it. The id is that of the bytes as received.
+    /// Decodes a record and its trailing signature, and computes the id from the bytes as received.
+    /// The signature is not verified.
     ///
     /// # Errors
-    /// When the bytes are not the one encoding of a well-formed record.
+    /// Returns a [`DecodeError`] if `bytes` is not the canonical encoding of a well-formed record.
     pub fn decode(network: &NetworkId, bytes: &[u8]) -> Result<Self, DecodeError> {
         let length = bytes.len().checked_sub(SIGNATURE_BYTES).ok_or(DecodeError::NotCanonical)?;
         let (covered, signature) = bytes.split_at(length);
@@ -78,7 +82,7 @@ impl<T: Record> Signed<T> {
         Ok(Self { id: hash_in(T::CONTEXT, network, &[covered]), record, signature })
     }
 
-    /// The bytes of the record and the signature behind it.
+    /// Returns the encoded record, followed by its signature.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         self.encode_to(&mut bytes);
@@ -90,10 +94,10 @@ impl<T: Record> Signed<T> {
         out.extend_from_slice(&self.signature.0);
     }
 
-    /// Verifies the signature.
+    /// Verifies the record's signature against `key`.
     ///
     /// # Errors
-    /// When `key` did not sign this record in this network.
+    /// Returns [`SignatureError`] if `key` did not sign this record in this network.
     pub(crate) fn verify(
         self,
         key: &PublicKey,
@@ -105,12 +109,12 @@ impl<T: Record> Signed<T> {
 }
 
 impl<T> Signed<T> {
-    /// The hash of the signed bytes: the record's identity, without its signature.
+    /// Returns the record's id: the hash of its fields, excluding the signature.
     pub fn id(&self) -> Hash {
         self.id
     }
 
-    /// The signature.
+    /// Returns the signature over the record's id.
     pub fn signature(&self) -> Signature {
         self.signature
     }
@@ -123,10 +127,10 @@ impl<T> Deref for Signed<T> {
     }
 }
 
-/// Signs a drafted record.
+/// Validates and signs a record.
 ///
 /// # Errors
-/// When its fields break a rule of the record: nothing is signed then.
+/// Returns a [`DecodeError`], without signing, if the record violates a rule or is too large.
 pub fn sign<T: Record>(
     network: &NetworkId,
     record: T,
@@ -141,20 +145,23 @@ pub fn sign<T: Record>(
     Ok(Verified(Signed { id, signature: key.sign(&id), record }))
 }
 
-/// Something whose signatures hold and whose signers were entitled to sign it. Only the doors of
-/// this crate make one: decode, then verify; or draft, then sign; or read back what was stored.
+/// A value whose signatures are valid and whose signers were authorised.
+///
+/// Only this crate constructs it, by verifying a decoded record, signing a new one or reloading one
+/// from the node's own store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verified<T>(pub(crate) T);
 
 impl<T> Verified<T> {
-    /// Something read back from this node's own store, into which nothing goes that was not
-    /// verified: for the replica, when it reads an author that it holds. Whoever can write to the
-    /// store can write to the program as well. Bytes from anywhere else take the other doors.
+    /// Wraps a value from this node's own store without verifying it again.
+    ///
+    /// The store holds only verified items, and anyone who can modify it can also modify the
+    /// program. Never use this for bytes from another source.
     pub(crate) fn stored(thing: T) -> Self {
         Self(thing)
     }
 
-    /// The verified thing.
+    /// Unwraps the verified value.
     pub fn into_inner(self) -> T {
         self.0
     }
@@ -167,7 +174,7 @@ impl<T> Deref for Verified<T> {
     }
 }
 
-/// Fails unless the first byte is the version this build knows.
+/// Checks that the first byte is the supported record version.
 pub(crate) fn check_version(bytes: &[u8]) -> Result<(), DecodeError> {
     match bytes.first() {
         Some(&VERSION) => Ok(()),
@@ -176,7 +183,7 @@ pub(crate) fn check_version(bytes: &[u8]) -> Result<(), DecodeError> {
     }
 }
 
-/// Fails with `rule` unless `holds`.
+/// Returns [`DecodeError::Rule`] with the text `rule` unless `holds` is true.
 pub(crate) fn rule(holds: bool, rule: &'static str) -> Result<(), DecodeError> {
     if holds { Ok(()) } else { Err(DecodeError::Rule(rule)) }
 }

@@ -55,16 +55,16 @@ pub use key::Key;
 use range::Range;
 use slots::Slots;
 
-/// Where what a replica told to store can be read.
+/// Read access to the item store, in which the caller persists a replica's [`Change`]s.
 pub trait Shelf {
-    /// The encoded item stored under `key`, if it is there.
+    /// Returns the encoded item stored under `key`, if any.
     fn item(&self, key: &Key) -> Option<Vec<u8>>;
 
-    /// Every encoded item stored about `author`, in any order. Receipts may be left out.
+    /// Returns all encoded items about `author`, in any order. Receipts may be omitted.
     fn items(&self, author: &AuthorId) -> Vec<Vec<u8>>;
 }
 
-/// Items in memory.
+/// An in-memory item store.
 impl Shelf for BTreeMap<Key, Vec<u8>> {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         self.get(key).cloned()
@@ -76,60 +76,61 @@ impl Shelf for BTreeMap<Key, Vec<u8>> {
     }
 }
 
-/// What became of an item.
+/// The result of applying an item to a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// New: in the core now. Forward it.
+    /// The item is new, and was added to the replicated core. Forward it to peers.
     Stored,
-    /// New: in the cache now. Forward it after the core.
+    /// The item is new, and was added to the best-effort cache. Forward it after core items.
     Cached,
-    /// Held already, or older than what is held.
+    /// The item is a duplicate, or is superseded by a stored record.
     Known,
-    /// Decided by the checkpoint held: no need to carry it.
+    /// Not stored: the bank has already decided the entry, so it needs no relaying.
     Decided,
-    /// Not stored, because no grant in effect certifies its author or serial. Ask for the grant.
+    /// Not stored: the replica has no effective grant for the item's author or serial. Fetch the
+    /// grant, then apply the item again.
     MissingGrant,
-    /// Not stored: beyond what relays carry of this author, or of its window in the cache.
+    /// Not stored: the entry is beyond the author's relay window, or the author's cache is full.
     BeyondWindow,
-    /// Not stored: against the grant it names.
+    /// Not stored: the entry violates its grant's limit or first sequence number.
     Refused,
 }
 
 impl Status {
-    /// Whether the item was news to this replica.
+    /// Returns whether the item was added to the core or the cache.
     pub fn is_new(self) -> bool {
         matches!(self, Status::Stored | Status::Cached)
     }
 }
 
-/// A change for whoever stores the bytes.
+/// A write that the caller must apply to the item store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Store the item.
+    /// Stores an item, replacing any item under the same key.
     Put {
-        /// Where.
+        /// The item's storage key.
         key: Key,
         /// The encoded item.
         bytes: Vec<u8>,
     },
-    /// Forget the item.
+    /// Deletes an item.
     Delete {
-        /// Where.
+        /// The item's storage key.
         key: Key,
     },
 }
 
-/// What applying an item did.
+/// The status and side effects of [`Replica::apply`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct Applied {
-    /// What became of the item.
+    /// Whether the item was stored, or why not.
     pub status: Status,
-    /// What to store and delete, in order.
+    /// Writes to apply to the item store, in order.
     pub changes: Vec<Change>,
-    /// An author that this item proved to contradict itself, for the first time here.
+    /// The author that this item proved to be a double spender, if the replica had no proof yet.
     pub proven: Option<AuthorId>,
-    /// A fault of a bank that this item showed.
+    /// Set if the item conflicts with another record signed by the same bank.
     pub fault: Option<Fault>,
 }
 
@@ -139,7 +140,7 @@ impl Applied {
     }
 }
 
-/// How often a replica has dropped something to stay within its limits, since it was created.
+/// Counts of evictions caused by a replica's capacity limits, since it was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Overflows {
@@ -149,25 +150,36 @@ pub struct Overflows {
     pub receipts: u64,
 }
 
-/// The knowledge of one node.
+/// One node's copy of the ledger.
+///
+/// A replica performs no IO. It indexes items, while the caller stores their bytes and provides
+/// read access through a [`Shelf`]. To process an incoming item:
+///
+/// 1. Decode it with [`Item::decode`].
+/// 2. Verify it with [`Trust::verify`], using [`Replica::trust`].
+/// 3. Pass it to [`Replica::apply`].
+/// 4. Persist [`Applied::changes`], and forward the item to peers if [`Status::is_new`].
+///
+/// See the [module documentation](self) for what a replica retains, and [`crate::sync::Session`]
+/// for reconciling two replicas.
 #[derive(Clone, Debug)]
 pub struct Replica {
     trust: Trust,
     bulletins: BTreeMap<BankNumber, Verified<Signed<Bulletin>>>,
-    /// The range of authors of which the core is kept.
+    /// The range of authors whose core state this replica stores.
     scope: Range,
-    /// Authors outside the scope of which something is held, oldest first, but for those who stay.
+    /// Evictable out-of-scope authors, oldest first.
     outside: VecDeque<AuthorId>,
-    /// How many have been found to stay.
+    /// Number of out-of-scope authors removed from `outside` because they must not be evicted.
     outside_stay: usize,
-    /// What was stored comes back: nobody is forgotten for somebody else.
+    /// Whether stored items are being reloaded, which suspends eviction.
     is_loading: bool,
-    /// Authors whose items are kept wherever they lie.
+    /// Authors whose items are retained even if they are out of scope.
     kept: BTreeSet<AuthorId>,
     slots: Slots,
-    /// The authors in memory, in the order in which they were read.
+    /// Authors currently loaded in memory, in load order.
     loaded: RefCell<VecDeque<AuthorId>>,
-    /// The freezes and facts "proven".
+    /// Freeze and double-spend status of each author that has either.
     evidence: BTreeMap<AuthorId, Evidence>,
     alerts: Alerts,
     overflows: Overflows,
@@ -178,9 +190,9 @@ pub struct Replica {
     cached_len: usize,
     /// The ids of expired receipts, each with the bank time until which it is refused.
     tombstones: BTreeMap<Hash, u32>,
-    /// Authors with a lapsed grant that have yet to be refreshed, if that is done in pages.
+    /// Authors with an expired grant that await a refresh. `None` unless expiry runs in pages.
     lapsing: Option<Vec<AuthorId>>,
-    /// The XOR of the members' elements.
+    /// XOR of the digest elements of all village members.
     members: Hash,
     bank_elements: BTreeMap<BankNumber, Hash>,
     core: Accumulator,
@@ -188,19 +200,21 @@ pub struct Replica {
     core_len: usize,
     entries_len: usize,
     marks: DomainSeparators,
-    /// Authors whose summary is not what was taken last.
+    /// Authors whose summary has changed since [`Replica::take_summaries`] last returned it.
     changed: BTreeSet<AuthorId>,
 }
 
 impl Replica {
-    /// A replica that knows nothing but the roots of its network, and keeps the core of everybody.
+    /// Creates an empty full replica, which stores the core state of every author.
     pub fn new(network: Network) -> Self {
         Self::scoped(network, Range::ALL, BTreeSet::new())
     }
 
-    /// A replica for a small budget: it keeps the core of the authors in `scope`, what banks sign of
-    /// themselves, the freezes and facts "proven" of everybody, and the items of the authors in
-    /// `kept` wherever they lie. Of others outside its scope it caches a bounded number.
+    /// Creates an empty partial replica for a device with little storage.
+    ///
+    /// It stores the core state of the authors in `scope`, all certificates and bulletins, all
+    /// freezes and double-spend proofs, and the items of the authors in `kept`. It also caches a
+    /// bounded number of other authors.
     pub fn scoped(network: Network, scope: Range, kept: BTreeSet<AuthorId>) -> Self {
         Self {
             scope,
@@ -231,44 +245,44 @@ impl Replica {
         }
     }
 
-    /// Roots and certificates.
+    /// Returns the banks' root keys and certificates, with which incoming items are verified.
     pub fn trust(&self) -> &Trust {
         &self.trust
     }
 
-    /// The id of the network.
+    /// Returns the network id.
     pub fn network(&self) -> NetworkId {
         self.trust.network().id()
     }
 
-    /// Every author known, by position.
+    /// Returns all known authors, ordered by [position](range::Positions).
     pub fn authors(&self) -> impl ExactSizeIterator<Item = &AuthorId> {
         self.slots.authors()
     }
 
-    /// Whether anything is known about an author.
+    /// Returns whether the replica holds any state for `author`.
     pub fn knows(&self, author: &AuthorId) -> bool {
         self.slots.get(author).is_some()
     }
 
-    /// Whether a grant in effect certifies an author.
+    /// Returns whether `author` has a grant that is neither expired nor revoked.
     pub fn is_certified(&self, author: &AuthorId) -> bool {
         self.slots.get(author).is_some_and(|slot| slot.element.is_some())
     }
 
-    /// The newest bulletin of a bank.
+    /// Returns the newest bulletin held for `bank`.
     pub fn bulletin(&self, bank: BankNumber) -> Option<&Verified<Signed<Bulletin>>> {
         self.bulletins.get(&bank)
     }
 
-    /// Bank time: the time in the newest bulletin held, 0 before the first and while a later
-    /// certificate denies it effect.
+    /// Returns the time in the newest bulletin of `bank`, in Unix seconds. Returns 0 if there is no
+    /// bulletin, or a later certificate has revoked it.
     pub fn bank_time(&self, bank: BankNumber) -> u32 {
         let bulletin = self.bulletins.get(&bank).filter(|held| honoured(&self.trust, held));
         bulletin.map_or(0, |bulletin| bulletin.time)
     }
 
-    /// Every cached item and its id: entries, then receipts.
+    /// Returns the key and id of every cached item: entries first, then receipts.
     pub fn cached(&self) -> impl Iterator<Item = (Key, Hash)> {
         let entries = self
             .cached
@@ -277,17 +291,17 @@ impl Replica {
         entries.chain(self.receipts().map(|(signer, id)| (Key::Receipt(*signer, *id), *id)))
     }
 
-    /// How many items are cached.
+    /// Returns the number of cached items.
     pub fn cached_len(&self) -> usize {
         self.cached_len
     }
 
-    /// How often the replica's limits were reached.
+    /// Returns the eviction counters.
     pub fn overflows(&self) -> Overflows {
         self.overflows
     }
 
-    /// Whether an item lies in the cache.
+    /// Returns whether `key` identifies a cached entry or receipt.
     pub fn is_cached(&self, key: &Key) -> bool {
         match key {
             Key::Entry(author, id) => self.cached.get(author).is_some_and(|held| held.contains(id)),
@@ -298,8 +312,10 @@ impl Replica {
         }
     }
 
-    /// Takes a verified item. `shelf` shows what this replica told to store before; what is told
-    /// now must be there before the next call.
+    /// Merges a verified item into the replica.
+    ///
+    /// `shelf` must reflect all changes returned so far, so the caller must apply
+    /// [`Applied::changes`] to it before the next call.
     pub fn apply(&mut self, item: VerifiedItem, shelf: &dyn Shelf) -> Applied {
         match item {
             VerifiedItem::Certificate(record) => self.apply_certificate(record, shelf),
@@ -324,7 +340,7 @@ impl Replica {
             }
             VerifiedItem::Freeze(record) => {
                 let (author, item) = (record.author, Item::Freeze((*record).clone()));
-                // One without effect is not held: it would stand in the place of the bank's own.
+                // Ignore a revoked freeze, which could otherwise displace the bank's genuine one.
                 if self.is_certified(&author) && !honoured(&self.trust, &record) {
                     return Applied::only(Status::Known);
                 }
@@ -367,8 +383,8 @@ impl Replica {
         if displaced {
             changes.extend(self.drop_unverifiable(bank));
         }
-        // A new certificate may bound what older ones signed, and one that goes takes its bounds
-        // along: every author may be affected. One that does neither affects nobody.
+        // Adding or removing a certificate's epoch bounds can affect every author of the bank. A
+        // certificate that neither sets bounds nor displaces another affects none.
         if displaced || bounds {
             changes.extend(self.refresh_bank(bank, displaced, (&trust, bank_time), shelf));
         }
@@ -424,8 +440,8 @@ impl Replica {
         if known.holds(&claim) {
             return Applied::only(Status::Known);
         }
-        // Detecting a contradiction is a step of its own, which adds the proof as an item. It looks
-        // at every verified entry, also at one that the core does not take.
+        // Check every verified entry for a double spend, even one that the core will not admit. A
+        // resulting proof is applied as an item of its own.
         let contradicted = known.contradicted_by(&claim).filter(|_| certified);
         let contradicted = contradicted.filter(|_| known.proof.is_none()).map(|held| held.id);
         let proof = contradicted
@@ -447,8 +463,8 @@ impl Replica {
         Applied { status, changes, proven, fault: None }
     }
 
-    /// The proof that a header makes with an entry that is held, if it contradicts one and there is
-    /// no proof yet.
+    /// Builds a double-spend proof if `header` contradicts a stored entry and its author has no
+    /// proof yet. The proof is not applied.
     pub fn proof_by(
         &self,
         header: &Verified<SignedHeader>,
@@ -461,7 +477,7 @@ impl Replica {
         Proof::new(&network, &self.stored_header(&author, &held, shelf)?, header)
     }
 
-    /// The header of an entry that was verified before it was stored.
+    /// Loads and verifies the header of a stored entry.
     fn stored_header(
         &self,
         author: &AuthorId,
@@ -477,7 +493,8 @@ impl Replica {
         }
     }
 
-    /// What follows from inserting a record of an author, or from not finding it certified.
+    /// Builds the result of inserting an author's record, and refreshes the author if it changed.
+    /// `outcome` is `None` if the author has no effective grant.
     fn finish(
         &mut self,
         author: AuthorId,
@@ -508,7 +525,7 @@ fn bank_range(bank: BankNumber) -> core::ops::RangeInclusive<AuthorId> {
     AuthorId { bank, key: PublicKey([0; 32]) }..=AuthorId { bank, key: PublicKey([0xff; 32]) }
 }
 
-/// Whether a bank record of this replica has effect: a convenience over [`Trust::honours`].
+/// Returns whether no later certificate has revoked a bank record. Wraps [`Trust::honours`].
 pub(crate) fn honoured<T: BankRecord + Record>(
     trust: &Trust,
     record: &Verified<Signed<T>>,

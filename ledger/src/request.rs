@@ -19,22 +19,23 @@ use thiserror::Error;
 const SCHEME: &str = "HUNDI:";
 const CHECK_BYTES: usize = 4;
 const BYTES_MAX: usize = 1024;
-/// Addresses that one request may name.
+/// Maximum number of connection hints in a request.
 pub const HINTS_MAX: usize = 4;
-/// Bytes of the longest address.
+/// Maximum length of a connection hint, in bytes.
 pub const HINT_BYTES_MAX: usize = 128;
 
-/// How the numbers of standing requests begin. Others are random: one in four billion begins so. Payees of earlier versions
-/// have random ones for standing requests, too.
+/// Id prefix of reusable (standing) requests. A random id has it with a probability of 2^-32.
+/// Earlier releases use fully random ids for reusable requests too.
 const STANDING: [u8; 4] = *b"many";
-/// The same for requests that one payer may pay in parts. It leaves 40 bits to tell a shop's sales apart; a payee of an earlier
-/// version whose random number begins so refuses the parts, and the money returns.
+/// Id prefix of requests that one payer may pay in several parts. It leaves 40 random bits to
+/// distinguish a shop's sales. If an earlier release's random id happens to match, that payee
+/// refuses the parts and the money is returned.
 const IN_PARTS: [u8; 3] = *b"prt";
-/// The same for a standing request.
+/// Id prefix of reusable requests that may be paid in parts.
 const STANDING_IN_PARTS: [u8; 5] = *b"many+";
 
 impl RequestId {
-    /// The number of a request whose payee takes a payment in parts, from a random or a standing one.
+    /// Marks a random or reusable request id as accepting a payment in several parts.
     #[must_use]
     pub fn in_parts(mut self) -> Self {
         let mark: &[u8] = if self.is_standing() { &STANDING_IN_PARTS } else { &IN_PARTS };
@@ -42,7 +43,7 @@ impl RequestId {
         self
     }
 
-    /// The number of a request that many may pay, as a code on the wall, from a random one.
+    /// Marks a random request id as reusable by many payers, as for a printed QR code.
     #[must_use]
     pub fn standing(self) -> Self {
         let [.., e, f, g, h] = self.0;
@@ -50,59 +51,60 @@ impl RequestId {
         Self([a, b, c, d, e, f, g, h])
     }
 
-    /// Whether it is the number of a request that many may pay.
+    /// Returns whether the id is that of a reusable request.
     pub fn is_standing(&self) -> bool {
         self.0.starts_with(&STANDING)
     }
 }
 
-/// What a payee asks for.
+/// A payee's request for payment. It is unsigned, and does not authenticate the payee.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PaymentRequest {
-    /// [`VERSION`].
+    /// Format version, always [`VERSION`].
     pub version: u8,
-    /// The network.
+    /// The payee's network.
     pub network: NetworkId,
-    /// Who is to be paid.
+    /// The recipient of the payment.
     pub payee: AuthorId,
-    /// The payee's X25519 key, to seal to.
+    /// The payee's X25519 key, to which the payer encrypts the payment.
     pub payee_sealing: SealingKey,
-    /// The request.
+    /// The request's id, which the payment repeats.
     pub request: RequestId,
-    /// In this currency.
+    /// The currency of the payment.
     pub currency: Currency,
-    /// This much; none lets the payer say.
+    /// The amount requested, or `None` if the payer chooses.
     pub amount: Option<Amount>,
-    /// Not after, Unix seconds.
+    /// Expiry time, in Unix seconds.
     pub expires: u32,
-    /// What for.
+    /// Free-text description of the purchase.
     pub memo: Text<MEMO_BYTES_MAX>,
-    /// Addresses at which the payee's node can be reached on the local network.
+    /// Ways to reach the payee: local network addresses, a Bluetooth session or a village hub.
     pub hints: List<Text<HINT_BYTES_MAX>, HINTS_MAX>,
 }
 
-/// Why text is not a payment request.
+/// The reason why text could not be parsed as a payment request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ParseRequestError {
-    /// Another kind of text.
+    /// The text does not start with `HUNDI:`.
     #[error("this is not a payment request: copy the whole link or code")]
     Scheme,
-    /// Characters missing or changed.
+    /// The encoding or checksum is invalid, because characters are missing or altered.
     #[error("the payment request is damaged: scan it again or copy all of it")]
     Damaged,
-    /// Made by a version that this build does not know.
+    /// The checksum is valid but the fields do not decode, typically because of a newer version.
     #[error("this program is too old for the payment request (version {0}): update it")]
     Decode(DecodeError),
 }
 
 impl PaymentRequest {
-    /// Whether its payee takes a payment in parts ([`crate::body::Part`]). A session by Bluetooth carries one entry.
+    /// Returns whether the request may be paid in several [parts](crate::body::Part). A Bluetooth
+    /// request never may, because a Bluetooth session carries only one entry.
     pub fn takes_parts(&self) -> bool {
         let is_session = self.hints.iter().any(|hint| hint.starts_with("ble:"));
         self.request == self.request.in_parts() && !is_session
     }
 
-    /// The text for a QR code or link.
+    /// Encodes the request as `HUNDI:` text for a QR code or link.
     pub fn to_uri(&self) -> String {
         let mut bytes = codec::encode(self);
         let check = check(&bytes);
@@ -112,10 +114,10 @@ impl PaymentRequest {
         uri
     }
 
-    /// Reads the text of a QR code or link, in upper or lower case.
+    /// Parses the output of [`Self::to_uri`], ignoring case and surrounding white space.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// Returns a [`ParseRequestError`] if the scheme, checksum or contents are invalid.
     pub fn parse(text: &str) -> Result<Self, ParseRequestError> {
         let upper = text.trim().to_ascii_uppercase();
         let code = upper.strip_prefix(SCHEME).ok_or(ParseRequestError::Scheme)?;
@@ -135,7 +137,7 @@ fn check(bytes: &[u8]) -> [u8; CHECK_BYTES] {
     core::array::from_fn(|at| hash[at])
 }
 
-/// The version that drafted requests carry.
+/// The format version of new payment requests.
 pub const REQUEST_VERSION: u8 = VERSION;
 
 #[cfg(test)]

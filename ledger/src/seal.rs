@@ -31,38 +31,38 @@ const VIEW_TAG_CONTEXT: &str = "hundi v1 body view tag";
 
 const IV_BYTES: usize = 32;
 const WRAP_BYTES: usize = 1 + 32;
-/// Bytes of a body sealed to two readers besides its plaintext: IV, view tag, wrapped key.
+/// Bytes that encryption for bank and payee adds to a body: the IV, view tag and wrapped key.
 pub const SEAL_OVERHEAD_BYTES: usize = IV_BYTES + WRAP_BYTES;
 
-/// A secret X25519 key, for sealing only. Wiped when dropped; never printed.
+/// An X25519 secret key, used only for encryption. It is zeroised on drop and never printed.
 pub struct SealingSecret {
     secret: StaticSecret,
     public: SealingKey,
 }
 
 impl SealingSecret {
-    /// The key of 32 secret bytes (RFC 7748 clamps them).
+    /// Creates a key from 32 secret bytes, which are clamped as in RFC 7748.
     pub fn from_bytes(bytes: &[u8; 32]) -> Self {
         let secret = StaticSecret::from(*bytes);
         let public = SealingKey(X25519Public::from(&secret).to_bytes());
         Self { secret, public }
     }
 
-    /// The bytes, for the key file.
+    /// Returns the secret bytes, for storage in a key file.
     pub fn to_bytes(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(self.secret.to_bytes())
     }
 
-    /// The public half.
+    /// Returns the public key.
     pub fn public(&self) -> SealingKey {
         self.public
     }
 
-    /// What this key shares with `other`.
+    /// Performs X25519 key agreement with `other`.
     ///
     /// # Errors
-    /// [`SealError::ZeroSecret`] when the other key is of small order: everybody would know the
-    /// secret.
+    /// Returns [`SealError::ZeroSecret`] if `other` has small order, which would make the shared
+    /// secret public.
     pub fn agree(&self, other: &SealingKey) -> Result<Shared, SealError> {
         Shared::new(self.secret.diffie_hellman(&X25519Public::from(other.0)).to_bytes())
     }
@@ -74,20 +74,20 @@ impl core::fmt::Debug for SealingSecret {
     }
 }
 
-/// Whoever agrees with others on secrets, by a sealing key whose secret may be elsewhere. What holds
-/// for a [`crate::sign::Signer`] that can fail holds here.
+/// An X25519 key agreement provider, whose secret key may be external, as in an HSM. Failures are
+/// reported as for a [`crate::sign::Signer`].
 pub trait Sealer: core::fmt::Debug + Send + Sync {
-    /// The public half of the key.
+    /// Returns the public key.
     fn public(&self) -> SealingKey;
 
-    /// What this key shares with `other`.
+    /// Performs X25519 key agreement with `other`.
     ///
     /// # Errors
-    /// [`SealError::ZeroSecret`] when the other key is of small order, [`SealError::Unavailable`] when
-    /// the secret is elsewhere and does not answer.
+    /// Returns [`SealError::ZeroSecret`] if `other` has small order, and [`SealError::Unavailable`]
+    /// if an external key provider does not respond.
     fn agree(&self, other: &SealingKey) -> Result<Shared, SealError>;
 
-    /// Why there was no answer, ever since.
+    /// Returns the cause if the key provider has ever failed to respond.
     fn failure(&self) -> Option<String> {
         None
     }
@@ -109,23 +109,23 @@ impl From<SealingSecret> for Box<dyn Sealer> {
     }
 }
 
-/// What two X25519 keys share; worth keeping in a [`shared::SharedSecrets`], one agreement costs as
-/// much as a signature.
+/// An X25519 shared secret. Key agreement costs as much as a signature, so cache the result in
+/// [`shared::SharedSecrets`].
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
 pub struct Shared([u8; 32]);
 
 impl Shared {
-    /// What X25519 (RFC 7748 §5) makes of two keys, wherever that was computed.
+    /// Wraps the output of X25519 (RFC 7748 §5), which may have been computed externally.
     ///
     /// # Errors
-    /// [`SealError::ZeroSecret`] when it is zero: everybody knows that.
+    /// Returns [`SealError::ZeroSecret`] if the output is all zeros.
     pub fn new(bytes: [u8; 32]) -> Result<Self, SealError> {
-        // Every byte is looked at, so that the time tells nothing of them.
+        // Fold over all bytes without an early exit, to avoid a timing side channel.
         let any = bytes.iter().fold(0, |any, byte| any | byte);
         if any == 0 { Err(SealError::ZeroSecret) } else { Ok(Self(bytes)) }
     }
 
-    /// A secret for something else than sealing. `context` names that purpose, and no other.
+    /// Derives a key for a purpose other than sealing. `context` must be unique to that purpose.
     pub fn derive(&self, context: &'static str, what: &[u8]) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(
             *blake3::Hasher::new_derive_key(context)
@@ -137,17 +137,17 @@ impl Shared {
     }
 }
 
-/// The key under which one body is sealed.
+/// The symmetric key that encrypts one entry body.
 #[derive(Clone, PartialEq, Eq, Zeroize, ZeroizeOnDrop)]
 pub struct ContentKey([u8; 32]);
 
 impl ContentKey {
-    /// The key of 32 bytes, as kept in a wallet's own records.
+    /// Restores a key from the output of [`Self::to_bytes`].
     pub fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
 
-    /// The 32 bytes; whoever has them reads the entry.
+    /// Returns the key bytes. Anyone who has them can decrypt the entry.
     pub fn to_bytes(&self) -> [u8; 32] {
         self.0
     }
@@ -159,51 +159,55 @@ impl core::fmt::Debug for ContentKey {
     }
 }
 
-/// Why nothing was sealed.
+/// An error from X25519 key agreement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SealError {
-    /// The other party's key is of small order. Refuse the key.
+    /// The other party's key has small order, and must be rejected.
     #[error("sealing key of small order: the shared secret would be zero")]
     ZeroSecret,
-    /// The secret is elsewhere and does not answer. Its driver knows, and stops.
+    /// The external key provider does not respond. The caller detects this through
+    /// [`Sealer::failure`], and stops.
     #[error("the sealing key provider is not responding")]
     Unavailable,
 }
 
-/// Why a body did not open with this key.
+/// The reason why an entry body could not be decrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum OpenError {
-    /// Too short for its kind, or of a kind without a sealed body.
+    /// The body is too short for its entry kind, or the kind has no encrypted body.
     #[error("not a sealed body")]
     Malformed,
-    /// Not for this reader: the view tag differs. Not a verdict on the entry.
+    /// The body is not encrypted for this payee. The entry may still be valid.
     #[error("not encrypted for this recipient")]
     NotForReader,
-    /// The key does not fit the commitment. Not a verdict on the entry: another key may.
+    /// The key does not match the body's key commitment. Another key may still decrypt it.
     #[error("the key does not match the commitment")]
     Commitment,
-    /// The key fits, but what it opens is no plaintext of that kind. Final.
+    /// The key is correct, but the plaintext is invalid for the entry kind. This is permanent.
     #[error("decrypted body is invalid for its entry kind: {0}")]
     Plaintext(DecodeError),
 }
 
-/// A body that opened.
+/// A decrypted entry body and its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecryptedBody {
-    /// What it says.
+    /// The decoded contents.
     pub plaintext: Plaintext,
-    /// The key that fits the commitment.
+    /// The content key, which matches the body's key commitment.
     pub key: ContentKey,
 }
 
-/// The content key that author and home bank both derive for the entry with this `head`.
+/// Derives the content key of the entry with this `head` from the secret that its author shares
+/// with its home bank.
 pub fn content_key(network: &NetworkId, shared: &Shared, head: &[u8; HEAD_BYTES]) -> ContentKey {
-    // The head names bank, author, kind and place; the context is the role.
+    // `head` binds the key to the bank, author, entry kind and log position.
     ContentKey(derive(CONTENT_CONTEXT, network, &[&shared.0, head]))
 }
 
-/// Seals the plaintext of an entry with this `head` under `key`, wrapped for the payee with whom
-/// the author shares `payee` (none for kinds that the bank alone reads).
+/// Encrypts the body of the entry with this `head` under `key`.
+///
+/// `payee` is the secret that the author shares with the payee, and is used to wrap `key` for the
+/// payee. Pass `None` for entry kinds that only the bank reads.
 pub fn seal(
     network: &NetworkId,
     head: &[u8; HEAD_BYTES],
@@ -223,10 +227,10 @@ pub fn seal(
     body
 }
 
-/// Opens a body with a content key: the one the bank derives, or a disclosed one.
+/// Decrypts a body with a content key that the bank derived or a receipt disclosed.
 ///
 /// # Errors
-/// See [`OpenError`]; only [`OpenError::Plaintext`] says anything about the entry.
+/// Returns an [`OpenError`]. Only [`OpenError::Plaintext`] shows that the entry itself is invalid.
 pub fn open(
     network: &NetworkId,
     header: &Header,
@@ -237,7 +241,7 @@ pub fn open(
     let mut text = ciphertext.to_vec();
     apply_stream(network, key, &iv, &mut text);
     let plaintext = Plaintext::decode(header.kind, &text);
-    // A payee that cannot be read cannot be committed to: then the key is taken not to fit.
+    // If decoding fails, the IV is checked without a payee, so a mismatch blames the key.
     let payee = plaintext.as_ref().ok().and_then(Plaintext::payee);
     if payee.is_some() != wrap.is_some() && plaintext.is_ok() {
         return Err(OpenError::Malformed);
@@ -249,10 +253,11 @@ pub fn open(
     Ok(DecryptedBody { plaintext, key: key.clone() })
 }
 
-/// Opens a body as its payee, who shares `shared` with the author.
+/// Decrypts a body as its payee, given the secret that the payee shares with the author.
 ///
 /// # Errors
-/// See [`OpenError`]; all but [`OpenError::Plaintext`] mean "not for me, or not honestly".
+/// Returns an [`OpenError`]. Every variant but [`OpenError::Plaintext`] means that the body is for
+/// another payee, or was not encrypted correctly.
 pub fn open_as_payee(
     network: &NetworkId,
     header: &Header,
@@ -270,6 +275,7 @@ pub fn open_as_payee(
     open(network, header, body, &key)
 }
 
+/// An encrypted body's IV, view tag and wrapped key (if it has a payee), and ciphertext.
 type Parts<'a> = (Hash, Option<&'a [u8]>, &'a [u8]);
 
 fn split(kind: Kind, body: &[u8]) -> Result<Parts<'_>, OpenError> {
@@ -298,7 +304,7 @@ fn synthetic_iv(
 
 fn apply_stream(network: &NetworkId, key: &ContentKey, iv: &Hash, text: &mut [u8]) {
     let stream = Zeroizing::new(derive(STREAM_CONTEXT, network, &[&key.0, &iv.0]));
-    // The stream key belongs to this IV alone, so the nonce may be constant.
+    // The stream key is unique to this IV, so a constant nonce is safe.
     ChaCha20::new((&*stream).into(), &[0; 12].into()).apply_keystream(text);
 }
 
@@ -310,12 +316,13 @@ fn view_tag(network: &NetworkId, shared: &Shared, head: &[u8; HEAD_BYTES], iv: &
     derive(VIEW_TAG_CONTEXT, network, &[&shared.0, head, &iv.0])[0]
 }
 
-/// BLAKE3 `derive_key` over the network id and `parts`, all of fixed width but the last.
+/// Applies BLAKE3 `derive_key` to the network id and `parts`. Only the last part may vary in
+/// length.
 fn derive(context: &'static str, network: &NetworkId, parts: &[&[u8]]) -> [u8; 32] {
     crate::id::hash_in(context, network, parts).0
 }
 
-/// A hash keyed with a key that is derived for this context alone, so that it commits to the key.
+/// Computes a key-committing MAC: keyed BLAKE3 under a subkey derived from `key` and `context`.
 fn keyed_hash(context: &'static str, network: &NetworkId, key: &[u8; 32], parts: &[&[u8]]) -> Hash {
     let key = Zeroizing::new(derive(context, network, &[key]));
     let mut hasher = blake3::Hasher::new_keyed(&key);

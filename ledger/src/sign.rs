@@ -17,22 +17,21 @@ use ed25519_zebra::VerificationKey;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-/// A secret Ed25519 signing key. Wiped from memory when dropped; never printed, never serialised
-/// with state.
+/// An Ed25519 secret key. It is zeroised on drop, and never printed or serialised with other state.
 pub struct SecretKey(ed25519_dalek::SigningKey);
 
 impl SecretKey {
-    /// The key of a 32-byte seed (RFC 8032 §5.1.5), which must come from a secure source.
+    /// Creates a key from a 32-byte seed (RFC 8032 §5.1.5), which must be cryptographically random.
     pub fn from_seed(seed: &[u8; 32]) -> Self {
         Self(ed25519_dalek::SigningKey::from_bytes(seed))
     }
 
-    /// The seed, for the key file.
+    /// Returns the seed, for storage in a key file.
     pub fn to_seed(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(self.0.to_bytes())
     }
 
-    /// The public half.
+    /// Returns the public key.
     pub fn public(&self) -> PublicKey {
         PublicKey(self.0.verifying_key().to_bytes())
     }
@@ -49,19 +48,19 @@ impl core::fmt::Debug for SecretKey {
     }
 }
 
-/// Whoever signs with a key. The secret may be elsewhere, as in a hardware token.
+/// A signature provider, whose secret key may be external, as in an HSM.
 ///
-/// To whoever decides, signing never fails. A signer that can fail answers with bytes that hold for
-/// nobody and from then on says why in [`Signer::failure`]: its driver asks for that before anything
-/// that rests on a signature becomes durable or leaves.
+/// Signing is infallible so that business logic needs no error path. A signer that fails returns an
+/// invalid signature, and reports the cause from [`Signer::failure`] from then on. The caller must
+/// check that method before it persists or sends anything that depends on a signature.
 pub trait Signer: core::fmt::Debug + Send + Sync {
-    /// The public half of the key.
+    /// Returns the public key.
     fn public(&self) -> PublicKey;
 
     /// Signs the id of a record.
     fn sign(&self, id: &Hash) -> Signature;
 
-    /// Why something was not signed, ever since.
+    /// Returns the cause if signing has ever failed.
     fn failure(&self) -> Option<String> {
         None
     }
@@ -83,7 +82,7 @@ impl From<SecretKey> for Box<dyn Signer> {
     }
 }
 
-/// The signature does not hold for this key and message. Reject the record.
+/// The error returned when a signature is invalid for its key and message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("signature does not verify")]
 pub struct SignatureError;
@@ -91,34 +90,36 @@ pub struct SignatureError;
 /// Verifies one signature over a record's id (ZIP 215).
 ///
 /// # Errors
-/// When the key is not a point or the equation does not hold.
+/// Returns [`SignatureError`] if the key is not a curve point or the signature is invalid.
 pub fn verify(key: &PublicKey, id: &Hash, signature: &Signature) -> Result<(), SignatureError> {
     Verifier::default().verify(key, id, signature)
 }
 
-/// Verifies one signature after the other and remembers the point of the last key: entries come
-/// grouped by author, and finding the point takes a tenth of the time of a verification. Those that
-/// are known to come can be verified ahead, all in one batch.
+/// A signature verifier that reuses work across calls, with the same results as [`verify`].
+///
+/// It caches the last decompressed public key, because entries arrive grouped by author and
+/// decompression takes a tenth of the verification time. Signatures that are known in advance can
+/// be batch-verified with [`Verifier::verify_ahead`].
 #[derive(Clone, Debug, Default)]
 pub struct Verifier {
     last: Option<(PublicKey, VerificationKey)>,
-    /// What the last batch has shown to hold, until it is asked for.
+    /// Signatures verified in the last batch, each removed when it is looked up.
     ahead: DeterministicMap<Hash, (PublicKey, Signature)>,
-    /// All that has been shown to hold, where that is remembered.
+    /// Every signature verified so far. Only set by [`Verifier::remembering`].
     held: Option<BTreeSet<(Hash, PublicKey, Signature)>>,
 }
 
 impl Verifier {
-    /// A verifier that remembers all that it has shown to hold, without bound, and never verifies it
-    /// again: for many nodes in one process, who hear the same of one another. Its verdicts are
-    /// the same.
+    /// Creates a verifier that caches every valid signature, without a size limit. It is meant for
+    /// simulations in which many nodes in one process verify the same records.
     pub fn remembering() -> Self {
         Self { held: Some(BTreeSet::new()), ..Self::default() }
     }
 
-    /// Verifies many signatures at once, so that [`Verifier::verify`] finds them done; what was
-    /// verified ahead before is forgotten. `seed` as for [`verify_batch`]. Where one of them does
-    /// not hold, all are left to be verified singly. Returns whether all hold.
+    /// Batch-verifies signatures so that later calls to [`Verifier::verify`] can skip them, and
+    /// discards the previous batch. See [`verify_batch`] for `seed`.
+    ///
+    /// Returns whether all are valid. If not, each is verified individually when requested.
     pub fn verify_ahead(&mut self, items: &[(PublicKey, Hash, Signature)], seed: [u8; 32]) -> bool {
         self.ahead.clear();
         let all_hold = self.verify_all(items, seed).is_ok();
@@ -135,10 +136,10 @@ impl Verifier {
         self.ahead.extend(items.map(|(key, id, signature)| (id, (key, signature))));
     }
 
-    /// [`verify`], with the same verdict on everything.
+    /// Verifies one signature like [`verify`], using cached results where possible.
     ///
     /// # Errors
-    /// When the key is not a point or the equation does not hold.
+    /// Returns [`SignatureError`] if the key is not a curve point or the signature is invalid.
     pub fn verify(
         &mut self,
         key: &PublicKey,
@@ -160,10 +161,11 @@ impl Verifier {
         Ok(())
     }
 
-    /// [`verify_batch`], with the same verdict on everything.
+    /// Verifies many signatures like [`verify_batch`], skipping those cached by a
+    /// [`Verifier::remembering`] verifier.
     ///
     /// # Errors
-    /// When at least one does not hold.
+    /// Returns [`SignatureError`] if any signature is invalid.
     pub fn verify_all(
         &mut self,
         items: &[(PublicKey, Hash, Signature)],
@@ -200,12 +202,13 @@ impl VerifiedBatch {
     }
 }
 
-/// Verifies many signatures at once; the verdict is that of verifying each.
+/// Verifies many signatures at once, with the same result as verifying each.
 ///
-/// `seed` makes the random coefficients of the batch equation unpredictable to whoever signed.
+/// `seed` generates the random coefficients of the batch equation, and must be unpredictable to the
+/// signers.
 ///
 /// # Errors
-/// When at least one does not hold. The caller verifies singly to find which.
+/// Returns [`SignatureError`] if any signature is invalid. Verify them individually to find which.
 pub fn verify_batch(
     items: &[(PublicKey, Hash, Signature)],
     seed: [u8; 32],
@@ -220,24 +223,24 @@ pub fn verify_batch(
         .map_err(|_| SignatureError)
 }
 
-/// Why a bank refuses to enrol a key.
+/// The reason why a bank refuses to enrol a public key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum KeyError {
-    /// Not the encoding of a curve point, or not its canonical encoding.
+    /// The key is not the canonical encoding of a curve point.
     #[error("not a canonical Ed25519 key")]
     NotCanonical,
-    /// Of small order: signatures under it verify for many messages.
+    /// The key has small order, so one signature would verify for many messages.
     #[error("an Ed25519 key of small order")]
     SmallOrder,
-    /// Not in the prime-order group: verifiers may disagree about its signatures.
+    /// The key is outside the prime-order subgroup, so verifiers may disagree about its signatures.
     #[error("an Ed25519 key outside the prime-order group")]
     Torsion,
 }
 
-/// Checks a key at enrolment, once; costs tens of microseconds.
+/// Validates a public key. Call it once, at enrolment: it takes tens of microseconds.
 ///
 /// # Errors
-/// When signatures under the key could be read in two ways.
+/// Returns a [`KeyError`] if signatures under the key would be ambiguous.
 pub fn check_key(key: &PublicKey) -> Result<(), KeyError> {
     let point = CompressedEdwardsY(key.0).decompress().ok_or(KeyError::NotCanonical)?;
     if point.compress().0 != key.0 {
@@ -252,7 +255,7 @@ pub fn check_key(key: &PublicKey) -> Result<(), KeyError> {
     Ok(())
 }
 
-/// The extendable output of a seed as a random number generator.
+/// A random number generator that reads BLAKE3's extendable output.
 struct SeededRng(blake3::OutputReader);
 
 impl rand_core::TryRng for SeededRng {

@@ -1,5 +1,6 @@
-//! Sorting for code that phones download. The standard library's sort is compiled once for each
-//! call site; in WebAssembly, this one shares a single copy.
+//! Sorting with small code size, for the WebAssembly wallet that phones download. The standard sort
+//! is monomorphised for each call site, whereas on WebAssembly all callers of this one share a
+//! copy.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;

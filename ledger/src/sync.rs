@@ -1,18 +1,18 @@
-//! Sync sessions: a sans-IO protocol that reconciles the cores of two replicas.
+//! Sync sessions: a sans-IO protocol that reconciles the replicated state (core) of two replicas.
 //!
 //! The initiator sends two salted digests. If they differ, the peers take turns. Coded symbols
 //! identify the differing authors (`symbols`, `streams`), have-vectors describe what each peer
-//! holds of them (`vector`, `have`), and the missing items follow, evidence first. Range comparison
-//! is the fallback when symbols fail (`range`). Cached items are offered after the core. If the
-//! peers share only part of the core (`terms`), live freezes and proofs are compared separately
-//! (`alerts`).
+//! holds of them (`vector`, `have`), and the missing items follow, freezes and double-spend proofs
+//! first. Range comparison is the fallback when symbols fail (`range`). Cached items are offered
+//! after the core. If the peers share only part of the core (`terms`), live freezes and proofs are
+//! compared separately (`alerts`).
 //!
 //! No session state outlives a connection. After an interruption both peers keep the items
 //! received, so the next session has less to do. A session reports success only if the final
 //! digests match.
 //!
-//! This file holds session state and turn-taking. `hear` handles incoming messages and `speak`
-//! builds outgoing ones.
+//! This file holds session state and turn-taking. `inbound` handles incoming messages and
+//! `outbound` builds outgoing ones.
 
 mod alerts;
 mod field;
@@ -52,56 +52,56 @@ pub use terms::{Filter, PeerTraits, Terms, VillageHint};
 use thiserror::Error;
 use vector::{AuthorInventory, Want};
 
-/// Turns of the other side that one session takes at most: with full windows, more than a quarter
-/// of a gigabyte.
+/// Maximum number of peer turns in one session. With full send windows, they carry over 256 MB.
 pub const TURNS_MAX: u32 = 1024;
-/// Items that one turn sends at most; what is left waits for the next turn.
+/// Maximum number of items sent in one turn. The rest wait for the next turn.
 pub const ITEMS_PER_TURN_MAX: usize = 1024;
-/// Bytes of items in the first turn of a side, about. The window doubles with every turn: a short
-/// contact serves both sides, a long one has few turns.
+/// Approximate item bytes sent in the first turn. The window doubles each turn, so that a brief
+/// connection serves both sides and a long one needs few turns.
 const WINDOW_FIRST: usize = 16 * 1024;
-/// Bytes of items in one turn at most, about.
+/// Approximate maximum of item bytes sent in one turn.
 const WINDOW_MAX: usize = 256 * 1024;
-/// Differing authors whose vectors one turn has at most.
+/// Maximum number of have-vectors in one turn.
 const VECTORS_PER_TURN_MAX: usize = 1024;
-/// Differing authors that are kept in mind at most, each way.
+/// Maximum number of differing authors queued in each direction.
 const AUTHORS_KEPT_MAX: usize = 2048;
-/// Authors of whom everything or something is still to be sent, above which no more symbols are
-/// wanted.
+/// Send backlog, in authors, at which a session reports itself busy to pause new symbol streams.
 const BUSY_AUTHORS: usize = 512;
-/// Messages besides items in one turn at most.
+/// Maximum number of non-item messages in one turn.
 const MESSAGES_PER_TURN_MAX: u32 = 512;
-/// Symbols in one turn at most.
+/// Maximum number of coded symbols in one turn.
 const SYMBOLS_PER_TURN_MAX: usize = 4096;
-/// Items of evidence that are remembered as sent, so that they do not go twice.
+/// Maximum number of sent freezes, proofs and their grants that are tracked to avoid resending.
 const EVIDENCE_SENT_MAX: usize = 1024;
-/// Authors that may turn out to contradict themselves and are kept in mind at most.
+/// Maximum number of suspected double spenders tracked.
 const SUSPECTS_MAX: usize = 256;
-/// Cached items that one session offers at most.
+/// Maximum number of cached items offered in one session.
 pub const CACHE_OFFERS_MAX: usize = 1024;
-/// Cached items that are remembered as offered on one link. Whoever has more goes on behind the last of
-/// them, and from the start again.
+/// Maximum number of cached items remembered as offered on one link. With a larger cache, offers
+/// resume after the last remembered item and then wrap around.
 pub const CACHE_OFFERED_MAX: usize = 4096;
 
-/// What the session is to do.
+/// Options and resource limits for a sync session.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This device's own authors: their entries go first and outside the budget.
+    /// This device's own authors. Their entries are sent first, and do not count towards
+    /// `others_items_max`.
     pub own: BTreeSet<AuthorId>,
-    /// Items of others (entries and cached items) that this session may send.
+    /// Maximum number of other authors' entries and cached items to send. The default is 0.
     pub others_items_max: usize,
-    /// Reconcile even if the values are equal.
+    /// Whether to reconcile even if the opening digests are equal.
     pub force: bool,
-    /// Whether the initiator knows that the cores differ (from a value that the other side
-    /// advertises, or since the last session): symbols then come with the opening.
+    /// Whether the initiator expects the replicas to differ, from an advertised digest or a change
+    /// since the last session. If so, it sends coded symbols with the opening.
     pub differs: bool,
-    /// What this session may look at, over and over counted: authors, cached items and symbols.
-    /// Every message of the peer may cost a walk over a part of the replica, and symbols an answer
-    /// that is longer than the question.
+    /// Work budget: the total number of authors, cached items and symbols that the session may
+    /// examine, counting repeats. Any peer message can trigger a partial scan of the replica, and a
+    /// request for symbols can trigger a larger response.
     pub looks_max: u64,
-    /// Bytes of the longest message besides items, at most [`MESSAGE_BYTES_MAX`].
+    /// Maximum size of an outgoing non-item message, in bytes, capped at [`MESSAGE_BYTES_MAX`].
     pub message_bytes_max: usize,
-    /// Cached items that the other end has, or has been sent, on this link.
+    /// Cached items that the peer already has or was sent on this link, as returned by the previous
+    /// session's [`Session::into_offered`].
     pub offered: BTreeSet<Key>,
 }
 
@@ -119,76 +119,79 @@ impl Default for Config {
     }
 }
 
-/// What the driver does next, in order.
+/// An action that the caller of a [`Session`] must perform. Perform actions in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Out {
-    /// Send this message.
+    /// Send this encoded message to the peer.
     Send(Vec<u8>),
-    /// Send the item stored under the key, behind [`TAG_ITEM`].
+    /// Send the item stored under this key, prefixed with [`TAG_ITEM`].
     SendItem(Key),
-    /// An item arrived: verify and apply it before the next message is handled. One that is held
-    /// need not be verified.
+    /// Verify and apply this received item before handling the next message. An item that the
+    /// replica already holds need not be verified.
     Received(Vec<u8>),
-    /// The session is over.
+    /// The session has ended.
     Done {
-        /// Whether the last values of both sides were equal.
+        /// Whether both sides' final digests matched.
         in_sync: bool,
     },
 }
 
-/// The peer does not keep to the protocol, or asks for too much: end the session.
+/// A protocol violation or exceeded limit, which ends the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SyncError {
-    /// Not a message of a session.
+    /// The message is malformed.
     #[error("not a sync message: {0}")]
     Decode(#[from] DecodeError),
-    /// More turns than any honest session takes.
+    /// The peer exceeded [`TURNS_MAX`].
     #[error("the session takes more than {TURNS_MAX} turns")]
     TooManyTurns,
-    /// More messages than any honest turn has.
+    /// The peer sent too many non-item messages in one turn.
     #[error("a turn has more than {MESSAGES_PER_TURN_MAX} messages")]
     TooManyMessages,
-    /// More symbols than any honest turn has.
+    /// The peer sent too many coded symbols in one turn.
     #[error("a turn has more than {SYMBOLS_PER_TURN_MAX} symbols")]
     TooManySymbols,
-    /// The session has cost as many looks as it may.
+    /// The session exceeded its work budget, [`Config::looks_max`].
     #[error("the session exceeded its comparison budget")]
     TooManyLooks,
-    /// A message after the end, or an opening where none is due.
+    /// The message is not allowed in the session's current state, for example after its end.
     #[error("unexpected sync message")]
     NotDue,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// The responder waits for the opening.
+    /// The responder is waiting for the opening message.
     Waiting,
-    /// The responder has the opening, and waits for the end of the initiator's turn.
+    /// The responder has the opening, and is waiting for the initiator's first turn to end.
     Opened {
         force: bool,
         values: SaltedDigests,
     },
-    /// Either side waits for the other's turn.
+    /// The peers are alternating turns.
     Running,
     Done,
 }
 
-/// Something to send of an author; spelled out as items only when there is room.
+/// A pending transfer for one author. It is expanded into items only when the send queue has room.
 #[derive(Clone, Debug)]
 enum Work {
-    /// Everything.
+    /// Send all of the author's items.
     All(AuthorId),
-    /// What the other side lacks by its vector.
+    /// Send the items that the peer's have-vector lacks.
     Lacking(AuthorId, AuthorInventory),
-    /// The core entries that it lacks by its vector.
+    /// Send only the core entries that the peer's have-vector lacks.
     Entries(AuthorId, AuthorInventory),
-    /// What it asked for.
+    /// Send the items that the peer requested.
     Wanted(Want, SentVector),
 }
 
 type Chosen = (Vec<AuthorId>, Vec<(Key, Hash)>);
 
-/// One side of a session.
+/// One side of a sync session, as a sans-IO state machine.
+///
+/// Create it with [`Session::open`], pass each message from the peer to [`Session::handle`], and
+/// perform the returned [`Out`] actions until [`Out::Done`].
 pub struct Session {
     keys: Keys,
     config: Config,
@@ -203,13 +206,13 @@ pub struct Session {
     symbols_heard: usize,
     looks: u64,
     finished: bool,
-    /// The range of which the other side keeps the core.
+    /// The range of authors that the peer reconciles.
     peer_scope: Range,
     scope_told: bool,
-    /// Symbols of the core came.
+    /// Whether the peer has sent coded symbols for the core.
     core_heard: bool,
     peer_busy: bool,
-    /// An item has gone either way.
+    /// Whether any item has been sent or received.
     gained: bool,
     window: usize,
     others_items_left: usize,
@@ -217,41 +220,47 @@ pub struct Session {
     sender: Sender,
     receiver: Receiver,
     sketched: bool,
-    /// Where ranges of the peer's turn may still start: they ascend and do not overlap.
+    /// Lowest position at which the peer's next range in this turn may start. Ranges must ascend
+    /// without overlapping.
     ranges_from: Option<u64>,
-    /// Ranges to compare further.
+    /// Ranges queued for comparison by sums.
     ranges: BTreeSet<Range>,
-    /// Authors whose vectors are to be told, with the range in which they are to be found.
+    /// Have-vectors to send: the range in which the peer can find the author, its tag, and its id
+    /// if known locally.
     asks: VecDeque<(Range, u64, Option<AuthorId>)>,
-    /// Authors whose vectors were told in the last turn, in that order.
+    /// Have-vectors sent in the last turn, in order. The peer's requests refer to them by index.
     told: Vec<Option<SentVector>>,
-    /// Vectors heard in this turn.
+    /// Number of have-vectors received in this turn.
     heard: u16,
     wants: Vec<Want>,
     work: VecDeque<Work>,
-    /// Of whom entries wait for the other side's newer checkpoint.
+    /// Peer inventories whose entries are compared only after the peer's newer checkpoint arrives.
     later: BTreeMap<AuthorId, AuthorInventory>,
-    /// Of those, whose checkpoint came in this turn.
+    /// Authors in `awaiting_checkpoint` whose checkpoint arrived in this turn.
     arrived: BTreeSet<AuthorId>,
+    /// The send queue, in priority order.
     due: BTreeSet<QueuedItem>,
     evidence_sent: BTreeSet<Key>,
     suspects: BTreeSet<AuthorId>,
-    /// Banks whose vectors are to be told, and whether as an answer.
+    /// Banks whose inventories are to be sent, each flagged `true` if it is a reply.
     banks: BTreeSet<(bool, BankNumber)>,
     head_ask: Vec<u64>,
     cache_ask: Vec<u64>,
     offers: Option<Offers>,
-    /// The authors and cached items to offer, if the driver has chosen them.
+    /// The authors and cached items to offer, if the caller has set them with `offer_only`.
     chosen: Option<Chosen>,
     alerts: PendingAlerts,
-    /// This side has asked for part of the peer's head, or could not decode it.
+    /// Whether the peers' heads (bank records, freezes and proofs) were found to differ.
     has_head_differed: bool,
     is_head_abandoned: bool,
     has_deferred_authors: bool,
 }
 
 impl Session {
-    /// Starts a session; the initiator's first messages are in the outputs.
+    /// Starts a session, and returns it with its first actions, which are empty for a responder.
+    ///
+    /// The side that opened the link is the `initiator`. Both sides must pass the link's
+    /// `handshake_hash`, from which the session's hash keys are derived.
     pub fn open(
         initiator: bool,
         handshake_hash: &[u8; 32],
@@ -262,7 +271,7 @@ impl Session {
         Self::open_with(initiator, handshake_hash, replica, shelf, config, Terms::default())
     }
 
-    /// Like [`Session::open`], with a narrower scope or a filter.
+    /// Like [`Session::open`], but with [`Terms`] such as a narrower scope or a filter.
     pub fn open_with(
         initiator: bool,
         handshake_hash: &[u8; 32],
@@ -321,18 +330,18 @@ impl Session {
         (session, outs)
     }
 
-    /// Whether the session is over.
+    /// Returns whether the session has ended.
     pub fn is_done(&self) -> bool {
         self.stage == Stage::Done
     }
 
-    /// Whether the other side has yet to answer the opening: items that come before it does may have been
-    /// on their way already.
+    /// Returns whether the initiator is still waiting for a reply to its opening. Items that arrive
+    /// until then may have been in flight before the session started.
     pub fn is_unanswered(&self) -> bool {
         self.initiator && self.turns == 0 && self.messages == 0
     }
 
-    /// What this session has looked at so far, as [`Config::looks_max`] counts.
+    /// Returns the work done so far, in the units of [`Config::looks_max`].
     pub fn looks(&self) -> u64 {
         self.looks
     }
@@ -357,17 +366,18 @@ impl Session {
         outs
     }
 
-    /// The range of which both sides keep the core.
+    /// Returns the range of authors that both sides reconcile, or `None` if their scopes are
+    /// disjoint.
     pub fn whole(&self, replica: &Replica) -> Option<Range> {
         self.scope(replica).and(&self.peer_scope)
     }
 
     fn begin_core(&mut self, range: Range) {
-        // A range of 64 bits holds one author, whose difference the first symbol shows.
+        // A 64-bit range holds one author, so a single symbol reveals any difference.
         self.sender.begin(Stream::Core(range), if range.bits() == 64 { 1 } else { FIRST_CORE });
     }
 
-    /// The value of the head in an opening with these flags.
+    /// Returns the head digest for an opening message with these flags.
     fn head_value(&self, replica: &Replica, flags: u8) -> [u8; 2] {
         short(&match flags & FLAG_ALERTS {
             0 => replica.head_fingerprint(&self.keys.initiator),
@@ -375,15 +385,17 @@ impl Session {
         })
     }
 
-    /// Whether both sides reconcile their whole cores, which are then compared directly.
+    /// Returns whether both sides reconcile their entire cores, so that fingerprints are
+    /// comparable.
     fn is_comparable(&self, replica: &Replica) -> bool {
         replica.scope() == self.peer_scope
             && self.scope(replica) == self.peer_scope
             && self.head_mode() != HeadMode::Alerts
     }
 
-    /// The value of our core as the side named says it; of the common part where scopes differ.
-    /// With alert sync it also covers the banks and the live alerts.
+    /// Returns the salted digest of the local core, under the initiator's or the responder's key.
+    /// If scopes differ, it covers only their intersection. With alert sync, it also covers the
+    /// banks and the live alerts.
     fn value<const N: usize>(&self, replica: &Replica, initiator: bool) -> [u8; N] {
         let key = if initiator { &self.keys.initiator } else { &self.keys.responder };
         if self.is_comparable(replica) {
@@ -400,15 +412,16 @@ impl Session {
         core::array::from_fn(|at| hash.as_bytes()[at])
     }
 
-    /// Whether the peer's value says that its core is ours.
+    /// Returns whether the peer's salted digest matches the local core.
     fn agrees<const N: usize>(&self, replica: &Replica, theirs: [u8; N]) -> bool {
         theirs == self.value(replica, !self.initiator)
     }
 
-    /// Takes one message of the peer.
+    /// Processes one message from the peer, and returns the actions to perform.
     ///
     /// # Errors
-    /// When the peer does not keep to the protocol or asks for too much; the session is over then.
+    /// Returns a [`SyncError`] if the peer violates the protocol or exceeds a limit. The session
+    /// has then ended.
     pub fn handle(
         &mut self,
         bytes: &[u8],
@@ -424,7 +437,7 @@ impl Session {
         handled
     }
 
-    /// The responder answers the opening, once the initiator's turn is over.
+    /// Builds the responder's reply to the opening, once the initiator's first turn has ended.
     fn answer_opening(
         &mut self,
         force: bool,
@@ -503,7 +516,7 @@ impl Session {
         Ok(outs)
     }
 
-    /// Looks at what the turn that has just ended leaves to do.
+    /// Resets the per-turn counters, and queues follow-up work from the peer's completed turn.
     fn end_of_turn(&mut self, replica: &Replica, shelf: &dyn Shelf) {
         (self.messages, self.symbols_heard, self.heard) = (0, 0, 0);
         self.ranges_from = Some(0);
@@ -511,7 +524,7 @@ impl Session {
         for stream in self.receiver.give_up() {
             self.fall_back(stream, replica);
         }
-        // Vectors that wait for the peer's checkpoint are looked at again when one has come.
+        // Resume the entry comparisons that were waiting for the peer's newer checkpoint.
         for id in core::mem::take(&mut self.arrived) {
             let Some(theirs) = self.later.remove(&id) else { continue };
             let Some(author) = replica.peek(&id, shelf) else { continue };
@@ -532,7 +545,7 @@ impl Session {
         });
     }
 
-    /// Handles a stream that did not decode.
+    /// Falls back to range sums or bank inventories for a symbol stream that did not decode.
     fn fall_back(&mut self, stream: Stream, replica: &Replica) {
         if let Stream::Core(range) = stream {
             return self.compare_later(range);
@@ -550,7 +563,7 @@ impl Session {
         }
     }
 
-    /// Own authors go first.
+    /// Queues a transfer, putting this device's own authors first. Drops it if the queue is full.
     fn add_work(&mut self, work: Work, author: AuthorId) {
         if self.work.len() >= AUTHORS_KEPT_MAX {
             self.has_deferred_authors = true;
@@ -567,7 +580,7 @@ impl Session {
         self.work.len() >= BUSY_AUTHORS
     }
 
-    /// Whether there is nothing to say.
+    /// Returns whether the cache has been offered and nothing is left to send.
     fn is_silent(&self) -> bool {
         self.offers.is_some() && self.is_silent_but_cache()
     }

@@ -22,59 +22,59 @@ use crate::sign::{SignatureError, Verifier};
 use alloc::collections::BTreeMap;
 use thiserror::Error;
 
-/// Why a record is not taken.
+/// The reason why a record failed verification. Only `UnknownCertificate` is worth a retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum VerifyError {
-    /// Reject: no such bank in this network.
+    /// The record's bank is not in this network.
     #[error("bank {0} is not in this network")]
     UnknownBank(BankNumber),
-    /// Try again once the bank's certificate of that number has been received.
+    /// The signing certificate is not known yet. Retry once it has been received.
     #[error("certificate {number} of bank {bank} is not known here")]
     UnknownCertificate {
-        /// The bank.
+        /// The bank that signed the record.
         bank: BankNumber,
-        /// The certificate's number.
+        /// The number of the missing certificate.
         number: u16,
     },
-    /// Reject: the certificate does not have the role that this record needs.
+    /// The signing certificate lacks the role that this record type requires.
     #[error("certificate {number} of bank {bank} may not sign this")]
     Role {
-        /// The bank.
+        /// The bank that signed the record.
         bank: BankNumber,
-        /// The certificate's number.
+        /// The number of the signing certificate.
         number: u16,
     },
-    /// Reject: the record claims more than its bank may claim.
+    /// The record violates a network rule, such as the bound on a bulletin's time.
     #[error(transparent)]
     Rule(#[from] DecodeError),
-    /// Reject: not signed by whom it names.
+    /// The signature is not that of the stated signer.
     #[error(transparent)]
     Signature(#[from] SignatureError),
 }
 
-/// An item whose signatures hold.
+/// An [`Item`] whose signatures have been verified, ready to be applied to a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(clippy::large_enum_variant)] // Short-lived: verified, then applied.
 pub enum VerifiedItem {
-    /// Tag 1.
+    /// A bank's certificate for an online key.
     Certificate(Verified<Signed<Certificate>>),
-    /// Tag 2.
+    /// A bank's authorisation for an author to spend offline.
     Grant(Verified<Signed<Grant>>),
-    /// Tag 3.
+    /// A bank's statement of an author's settlement outcomes.
     Checkpoint(Verified<Signed<Checkpoint>>),
-    /// Tag 4.
+    /// A bank's notice that blocks an author.
     Freeze(Verified<Signed<Freeze>>),
-    /// Tag 5.
+    /// A bank's signed time and freeze digest.
     Bulletin(Verified<Signed<Bulletin>>),
-    /// Tag 6.
+    /// A double-spend proof.
     Proof(Verified<Proof>),
-    /// Tag 7.
+    /// An entry of an author's log.
     Entry(Verified<Entry>),
-    /// Tag 8.
+    /// A payee's acceptance or refusal of a payment.
     Receipt(Verified<Signed<Receipt>>),
 }
 
-/// The roots of a network and the certificates held under them.
+/// A trust store: the root keys of a network's banks, and the certificates that they have signed.
 #[derive(Clone, Debug)]
 pub struct Trust {
     network: Network,
@@ -82,28 +82,29 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// Nothing but the roots.
+    /// Creates a trust store with the network's root keys and no certificates.
     pub fn new(network: Network) -> Self {
         Self { network, certificates: BTreeMap::new() }
     }
 
-    /// The network.
+    /// Returns the network definition.
     pub fn network(&self) -> &Network {
         &self.network
     }
 
-    /// Verifies any item.
+    /// Verifies the signatures of any item and, for a bank record, the signer's authority.
     ///
     /// # Errors
-    /// See [`VerifyError`].
+    /// Returns a [`VerifyError`] if the signer is unknown or unauthorised, a signature is invalid,
+    /// or a bulletin's time is out of bounds.
     pub fn verify(&self, item: Item) -> Result<VerifiedItem, VerifyError> {
         self.verify_with(item, &mut Verifier::default())
     }
 
-    /// [`Trust::verify`] with a verifier that is used for many: the verdict is the same.
+    /// Like [`Trust::verify`], but reuses a [`Verifier`], which is faster for many items.
     ///
     /// # Errors
-    /// See [`VerifyError`].
+    /// Returns the same errors as [`Trust::verify`].
     pub fn verify_with(
         &self,
         item: Item,
@@ -123,10 +124,10 @@ impl Trust {
         })
     }
 
-    /// Verifies a certificate against its bank's root.
+    /// Verifies a certificate against its bank's root key.
     ///
     /// # Errors
-    /// When the bank is not in this network or its root did not sign.
+    /// Returns a [`VerifyError`] if the bank is not in this network or the signature is invalid.
     pub fn verify_certificate(
         &self,
         record: Signed<Certificate>,
@@ -136,10 +137,12 @@ impl Trust {
         Ok(record.verify(&bank.root, with)?)
     }
 
-    /// Verifies a record of a bank against the certificate that it names.
+    /// Verifies a bank record against the certificate that it references. Check for revocation
+    /// separately with [`Trust::honours`].
     ///
     /// # Errors
-    /// See [`VerifyError`].
+    /// Returns a [`VerifyError`] if the bank or certificate is unknown, the certificate lacks the
+    /// required role, or the signature is invalid.
     pub fn verify_record<T: BankRecord + Record>(
         &self,
         record: Signed<T>,
@@ -157,10 +160,11 @@ impl Trust {
         Ok(record.verify(&certificate.key, with)?)
     }
 
-    /// Verifies a bulletin, and that its time keeps to the network's step.
+    /// Verifies a bulletin, and checks that its time is within the bound for its epoch.
     ///
     /// # Errors
-    /// See [`VerifyError`].
+    /// Returns [`VerifyError::Rule`] if the time is too late, and otherwise the same errors as
+    /// [`Trust::verify_record`].
     pub fn verify_bulletin(
         &self,
         record: Signed<Bulletin>,
@@ -172,8 +176,10 @@ impl Trust {
         self.verify_record(record, with)
     }
 
-    /// Takes a certificate. Of two with one number the one with the higher hash is kept; of more
-    /// than [`CERTIFICATES_PER_BANK_MAX`] the newest. Returns whether anything changed.
+    /// Adds a certificate, and returns whether the store changed.
+    ///
+    /// Of two certificates with the same number, the one with the higher id wins. Each bank retains
+    /// only its newest [`CERTIFICATES_PER_BANK_MAX`].
     pub fn insert(&mut self, certificate: Verified<Signed<Certificate>>) -> bool {
         let key = (certificate.bank, certificate.number);
         let held = self.certificates.get(&key);
@@ -192,23 +198,23 @@ impl Trust {
         true
     }
 
-    /// The certificates held of a bank, by ascending number.
+    /// Returns a bank's certificates, by ascending number.
     pub fn of(&self, bank: BankNumber) -> impl Iterator<Item = &Verified<Signed<Certificate>>> {
         self.certificates.range((bank, 0)..=(bank, u16::MAX)).map(|(_, certificate)| certificate)
     }
 
-    /// Whether the bank's certificate of that number is held.
+    /// Returns whether the store has the bank's certificate with this number.
     pub fn holds(&self, bank: BankNumber, number: u16) -> bool {
         self.certificates.contains_key(&(bank, number))
     }
 
-    /// Every certificate held, by bank and ascending number.
+    /// Returns all certificates, ordered by bank and number.
     pub fn certificates(&self) -> impl Iterator<Item = &Verified<Signed<Certificate>>> {
         self.certificates.values()
     }
 
-    /// Whether a verified record has effect: no later certificate of its bank bounds its own to an
-    /// earlier epoch.
+    /// Returns whether a verified record is still in effect. A later certificate revokes it by
+    /// limiting its signing certificate to an earlier epoch.
     pub fn honours<T: BankRecord>(&self, record: &T) -> bool {
         self.of(record.bank()).all(|later| {
             let bound =

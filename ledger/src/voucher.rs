@@ -19,11 +19,12 @@ use core::fmt;
 use data_encoding::BASE32_NOPAD;
 use thiserror::Error;
 
-/// How every code begins.
+/// Prefix of every voucher code.
 pub const PREFIX: &str = "VOUCHER:";
-/// Seconds by which a shop's clock may be behind a time that its bank has signed.
+/// Maximum time by which a shop's clock may lag a timestamp signed by its bank, in seconds.
 pub const CLOCK_BEHIND_SECONDS_MAX: u32 = 15 * 60;
-/// Seconds after a voucher's end for which what is said about it is kept and carried.
+/// Time for which claims and answers are stored and relayed after their voucher expires, in
+/// seconds.
 pub const KEPT_SECONDS: u32 = 14 * 24 * 3_600;
 
 const VOUCHER_BYTES: usize = 69 + SIGNATURE_BYTES;
@@ -31,12 +32,12 @@ const ANSWER_BYTES: usize = 54 + SIGNATURE_BYTES;
 const SECRET_BYTES: usize = 16;
 const CLAIMED_BYTES: usize = 34 + SIGNATURE_BYTES;
 
-/// Which voucher of a bank.
+/// Identifies a voucher within its bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Number {
-    /// Its sheet: all that were issued together.
+    /// The batch (sheet) in which the voucher was issued.
     pub sheet: u32,
-    /// Its place there, from 1.
+    /// Position within the batch, from 1.
     pub place: u16,
 }
 
@@ -46,56 +47,57 @@ impl fmt::Display for Number {
     }
 }
 
-/// What the bank signs.
+/// The bank-signed fields of a voucher.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Voucher {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// How the network's id begins: a voucher of another one is told from a forged one.
+    /// The first four bytes of the network id, which distinguish another network's voucher from a
+    /// forgery.
     pub network: [u8; 4],
-    /// The bank that pays it.
+    /// The issuing bank, which pays the voucher.
     pub bank: BankNumber,
-    /// The certificate of the key that signs.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// The bank's epoch then.
+    /// The bank's epoch (bulletin number) at signing.
     pub epoch: u32,
-    /// Which one it is.
+    /// The voucher's batch and position.
     pub number: Number,
-    /// Its currency.
+    /// The currency of `amount`.
     pub currency: Currency,
-    /// Its sum.
+    /// The face value.
     pub amount: Amount,
-    /// When it was issued, Unix seconds.
+    /// Issue time, in Unix seconds.
     pub made: u32,
-    /// The bank pays it if it is handed in before this.
+    /// Expiry, in Unix seconds. The bank pays only claims that it receives before this time.
     pub until: u32,
-    /// Whether `key` is a device's.
+    /// Whether `key` belongs to the owner's device, instead of being derived from a printed secret.
     pub is_bound: bool,
-    /// Whose signature says who is paid.
+    /// The key that must sign a [`Claim`] to designate the payee.
     pub key: PublicKey,
 }
 
-/// What became of a claim.
+/// The bank's decision on a voucher claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Outcome {
-    /// The shop's account has the sum.
+    /// The shop's account was credited.
     Paid,
-    /// It has, and somebody else has handed in the same voucher since.
+    /// The shop's account was credited, and another payee has since claimed the same voucher.
     Again,
-    /// Somebody else was first.
+    /// Not paid: another payee redeemed the voucher first.
     Taken,
-    /// The same account had got it before, in another way.
+    /// The same account had already redeemed the voucher by another route.
     Had,
-    /// It came after its end.
+    /// Not paid: the claim arrived after the voucher expired.
     Late,
-    /// Its sheet was stopped.
+    /// Not paid: the voucher's batch was cancelled.
     Stopped,
-    /// The shop has no open account in that currency.
+    /// Not paid: the shop has no open account in the voucher's currency.
     NoAccount,
 }
 
 impl Outcome {
-    /// What it is called in answers.
+    /// Returns the outcome's name in API responses, such as `no-account`.
     pub fn word(self) -> &'static str {
         match self {
             Self::Paid => "paid",
@@ -109,24 +111,24 @@ impl Outcome {
     }
 }
 
-/// The bank's word on a claim. It is signed, so no courier makes a shop believe that it was paid.
+/// The bank's response to a voucher claim. It is signed, so that a courier cannot fake a payment.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answer {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The bank.
+    /// The bank that issued the voucher.
     pub bank: BankNumber,
-    /// The certificate of the key that signs.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// The bank's epoch then.
+    /// The bank's epoch (bulletin number) at signing.
     pub epoch: u32,
-    /// The voucher.
+    /// The voucher that was claimed.
     pub number: Number,
-    /// Its end.
+    /// The voucher's expiry, in Unix seconds.
     pub until: u32,
-    /// The shop.
+    /// The shop's device that made the claim.
     pub payee: AuthorId,
-    /// What became of its claim. Only [`Outcome::Again`] ever takes the place of another.
+    /// The bank's decision. Only [`Outcome::Again`] ever supersedes an earlier one.
     pub outcome: Outcome,
 }
 
@@ -161,19 +163,19 @@ macro_rules! of_a_bank {
 of_a_bank!(Voucher, "hundi v1 voucher", ROLE_ISSUE);
 of_a_bank!(Answer, "hundi v1 voucher answer", ROLE_SETTLE);
 
-/// The key of a paper with that secret.
+/// Derives a paper voucher's signing key from its printed secret.
 pub fn key_of(secret: &[u8; SECRET_BYTES]) -> SecretKey {
     SecretKey::from_seed(&blake3::derive_key("hundi v1 voucher key", secret))
 }
 
-/// A voucher, made over to one shop.
+/// A voucher endorsed to one shop, which submits it to the bank for payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// The voucher.
+    /// The bank-signed voucher.
     pub voucher: Signed<Voucher>,
-    /// The shop's device.
+    /// The device of the shop to be paid.
     pub payee: AuthorId,
-    /// By the voucher's key.
+    /// The endorsement, signed with the voucher's key.
     pub signature: Signature,
 }
 
@@ -186,7 +188,7 @@ fn claimed(network: &NetworkId, voucher: &Voucher, payee: &AuthorId) -> Hash {
 }
 
 impl Claim {
-    /// Makes a voucher over to a shop.
+    /// Endorses `voucher` to `payee`, signing with the voucher's `key`.
     pub fn sign(
         network: &NetworkId,
         voucher: Signed<Voucher>,
@@ -197,61 +199,61 @@ impl Claim {
     }
 }
 
-/// What a QR code or a line of text says.
+/// The contents of a voucher QR code or its text form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Code {
-    /// A voucher with its secret: whoever has it has the money.
+    /// A paper voucher and its secret. Anyone who has both can redeem it.
     Paper(Signed<Voucher>, [u8; SECRET_BYTES]),
-    /// A bound one, which its device has not made over to anybody.
+    /// A device-bound voucher that its device has not endorsed yet.
     Bound(Signed<Voucher>),
-    /// One that is made over.
+    /// A voucher endorsed to a shop.
     Claim(Claim),
-    /// What became of that.
+    /// The bank's response to a claim.
     Answer(Signed<Answer>),
 }
 
-/// Why a code is not taken.
+/// The reason why a voucher code is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum VoucherCodeError {
-    /// It is no whole code.
+    /// The text does not contain a complete, well-formed code.
     #[error("this is not a complete voucher code: scan it again")]
     Unread,
-    /// Another bank has issued it.
+    /// The voucher was issued by another bank, or in another network.
     #[error("this voucher is from another bank: only that bank's customers can accept it")]
     OtherBank,
-    /// A signature does not hold.
+    /// A signature or the printed secret is invalid, or the signing key was revoked.
     #[error("the bank has not signed this: its amount or date was changed, or it is forged")]
     Forged,
-    /// The bank has signed with a key that is not known here.
+    /// The bank signed with a key whose certificate this device does not have yet.
     #[error("the bank has a new key: connect to the bank, then scan it again")]
     NewKey,
-    /// It is in another currency than the shop's.
+    /// The voucher's currency differs from the shop's.
     #[error("this voucher is in another currency")]
     Currency,
-    /// It is bound, and was not made over to this shop.
+    /// The voucher requires an endorsement to this shop, and has none.
     #[error("this voucher is bound to a phone, which has to scan your code first")]
     OtherShop,
-    /// It has ended by a time that the bank has signed.
+    /// The voucher has expired according to a time signed by the bank.
     #[error("this voucher has expired")]
     Over,
-    /// It has ended by the shop's own clock.
+    /// The voucher has expired according to the shop's own clock.
     #[error("this voucher appears to have expired: check this phone's date")]
     OverByClock,
-    /// The shop's clock is behind, so nobody knows whether it has ended.
+    /// The shop's clock is too far behind to tell whether the voucher has expired.
     #[error("this phone's clock is behind: correct it, then scan again")]
     Clock,
 }
 
-/// Who is shown a voucher.
+/// The identity, currency and clocks of a shop that accepts a voucher.
 #[derive(Clone, Copy, Debug)]
 pub struct Shop {
-    /// Its device.
+    /// The shop's device.
     pub author: AuthorId,
-    /// Its currency.
+    /// The shop's currency.
     pub currency: Currency,
-    /// Its clock, Unix seconds.
+    /// The current time by the shop's clock, in Unix seconds.
     pub now: u32,
-    /// The latest time that it has heard from its bank.
+    /// The latest time received from the shop's bank, in Unix seconds.
     pub bank_time: u32,
 }
 
@@ -267,15 +269,16 @@ fn signed_by_bank<T: BankRecord + Clone>(
 }
 
 impl Code {
-    /// Whether a text is meant to be one.
+    /// Returns whether `text` contains the voucher [`PREFIX`], ignoring case.
     pub fn is_in(text: &str) -> bool {
         text.to_ascii_uppercase().contains(PREFIX)
     }
 
-    /// Finds it in a text, also in small letters or broken into lines. No signature is verified yet.
+    /// Finds and decodes a voucher code in `text`, ignoring case and line breaks. Signatures are
+    /// not verified.
     ///
     /// # Errors
-    /// [`VoucherCodeError::Unread`].
+    /// Returns [`VoucherCodeError::Unread`] if there is no complete, well-formed code.
     pub fn read(network: &NetworkId, text: &str) -> Result<Self, VoucherCodeError> {
         let text = text.to_ascii_uppercase();
         let (_, rest) = text.split_once(PREFIX).ok_or(VoucherCodeError::Unread)?;
@@ -302,7 +305,7 @@ impl Code {
         read().ok_or(VoucherCodeError::Unread)
     }
 
-    /// As it is written: a QR code has these letters in few squares.
+    /// Encodes the code as text, in the alphanumeric set that QR codes store compactly.
     pub fn text(&self) -> String {
         let (tag, before, record) = match self {
             Self::Paper(voucher, secret) => (1, secret.to_vec(), voucher.encode()),
@@ -313,10 +316,11 @@ impl Code {
         String::from(PREFIX) + &BASE32_NOPAD.encode(&[&[tag], &before[..], &record].concat())
     }
 
-    /// Makes sure that this bank has signed it, and that every other signature in it holds.
+    /// Verifies that `bank` signed the code, and that its secret or endorsement is valid.
     ///
     /// # Errors
-    /// See [`VoucherCodeError`].
+    /// Returns [`VoucherCodeError::OtherBank`], [`VoucherCodeError::NewKey`] or
+    /// [`VoucherCodeError::Forged`].
     pub fn verify(&self, trust: &Trust, bank: BankNumber) -> Result<(), VoucherCodeError> {
         let network = trust.network().id();
         let (voucher, has_key) = match self {
@@ -336,10 +340,12 @@ impl Code {
         has_key.then_some(()).ok_or(VoucherCodeError::Forged)
     }
 
-    /// What a shop hands in, if it can take this. Whether somebody else was first, only the bank knows.
+    /// Validates a voucher for `shop`, and returns the claim to submit to the bank. Only the bank
+    /// can tell whether the voucher was already redeemed.
     ///
     /// # Errors
-    /// See [`VoucherCodeError`].
+    /// Returns a [`VoucherCodeError`] if the code is invalid, expired, in another currency or for
+    /// another shop, or if the shop's clock is behind.
     pub fn take(self, trust: &Trust, shop: &Shop) -> Result<Claim, VoucherCodeError> {
         self.verify(trust, shop.author.bank)?;
         let claim = match self {
@@ -363,7 +369,8 @@ impl Code {
         }
     }
 
-    /// Of what is carried between shops and the bank: the voucher, its end, the shop, and what became of its claim.
+    /// Returns the voucher number, expiry, shop and outcome (if decided) of a claim or answer.
+    /// Returns `None` for a voucher that has not been endorsed.
     pub fn about(&self) -> Option<(Number, u32, AuthorId, Option<Outcome>)> {
         match self {
             Self::Claim(it) => Some((it.voucher.number, it.voucher.until, it.payee, None)),

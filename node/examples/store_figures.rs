@@ -1,4 +1,6 @@
-//! Measures the device's store in the directory given: durable commits, batches, space, reopening, rebuilding.
+//! Benchmarks the device store in a given directory: durable commits, batches, disk usage,
+//! reopening and index rebuilds.
+//!
 //! `cargo run -p hundi-node --example store_figures -- DIRECTORY [ITEMS]`
 
 use std::path::{Path, PathBuf};
@@ -26,7 +28,7 @@ fn main() -> anyhow::Result<()> {
     report("durable puts in batches of 100", 50_000, started);
     drop(store);
 
-    // Filled without the barrier: space is the same, and the disk's speed was measured above.
+    // Fill without fsync: disk usage is the same, and durable throughput was measured above.
     let full = dir.join("full");
     let options = || StoreOptions { barrier: Barrier::Off, ..StoreOptions::default() };
     let (store, _) = Store::open(&full, options())?;
@@ -70,7 +72,8 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Item `n` of `items`: 256 bytes under a 32-byte key, ten items to a 34-byte subject, in an order that mixes them.
+/// Builds the write for item `n` of `items`: a 256-byte value and a 32-byte key, with ten
+/// interleaved items per 34-byte subject.
 fn put(n: u64, items: u64) -> Write {
     let subject = spread(n % (items / 10).max(1), 34);
     Write::Put { subject, key: spread(n, 32), value: spread(n, 256) }

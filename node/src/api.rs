@@ -33,34 +33,34 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;
 
-/// Bytes of the largest request: an import of everything that a node may hold.
+/// Maximum request body size, in bytes. Large enough to import everything that a node can store.
 const BODY_BYTES_MAX: usize = 256 << 20;
 
-/// Whose device it is.
+/// Public identity of a device.
 #[derive(Clone, Copy, Debug)]
 pub struct Identity {
-    /// The author.
+    /// The device's author ID: its home bank and signing key.
     pub author: AuthorId,
-    /// The author's X25519 key.
+    /// The device's X25519 public key, to which payment bodies are encrypted.
     pub sealing: SealingKey,
-    /// Where it answers pages, if it is a village's box.
+    /// Listen address for browser wallets, if the device is a village hub (box).
     pub near: Option<SocketAddr>,
 }
 
 /// The running device that an API serves.
 #[derive(Debug)]
 pub struct Device {
-    /// Its daemon.
+    /// Handle to the device's daemon.
     pub daemon: Daemon,
-    /// Its network.
+    /// ID of the network that the device belongs to.
     pub network: NetworkId,
-    /// Its public keys.
+    /// The device's public keys.
     pub identity: Identity,
-    /// Its link to the bank, if it has joined one.
+    /// Connection to the bank, if the device has joined one.
     pub bank: Option<Arc<BankLink>>,
 }
 
-/// What the handlers share.
+/// State shared by all request handlers.
 #[derive(Debug)]
 struct ApiState {
     daemon: Daemon,
@@ -73,7 +73,7 @@ struct ApiState {
 }
 
 impl ApiState {
-    /// A state that no HTTP client can authenticate to.
+    /// Creates a state without a bearer token, so no HTTP client can authenticate.
     fn new(Device { daemon, network, identity, bank }: Device) -> Self {
         let door = page::PageAuth::new(SocketAddr::from(([127, 0, 0, 1], 0)), None);
         Self { daemon, network, identity, bank, token: None, door, codes: Arc::default() }
@@ -81,7 +81,8 @@ impl ApiState {
 }
 
 impl Identity {
-    /// How phones know it, by where its node `listens`; by no name unless it is a box.
+    /// Returns the names by which phones can reach this village hub, given the node's listen
+    /// addresses. Empty if the device is not a hub.
     fn box_names(&self, listens: &[SocketAddr]) -> Vec<BoxName> {
         let hosts = self.near.into_iter().flat_map(|near| near::hosts(near, listens));
         hosts.filter_map(|host| BoxName::new(&host.to_string(), &self.author).ok()).collect()
@@ -93,7 +94,7 @@ type App = State<Arc<ApiState>>;
 /// Serves the local API until the listener fails.
 ///
 /// # Errors
-/// When the listener fails.
+/// Returns an error if the listener fails.
 pub async fn serve(
     listener: TcpListener,
     daemon: Daemon,
@@ -108,7 +109,7 @@ pub async fn serve(
 /// Like [`serve()`], for a device that may have joined a bank.
 ///
 /// # Errors
-/// When the listener fails.
+/// Returns an error if the listener fails.
 pub async fn serve_device(
     listener: TcpListener,
     device: Device,
@@ -121,11 +122,11 @@ pub async fn serve_device(
     serve::serve(listener, router(shared), pending()).await
 }
 
-/// What a program has to know before it asks.
+/// Description at the top of the OpenAPI document.
 const ABOUT: &str = "Local API of a hundi device, served on loopback. In the data directory, `api.json` holds \
     the address and `api.token` the bearer token. Amounts are integer minor units; times are Unix seconds.";
 
-/// The routes that [`Embedded`] shares with the HTTP API.
+/// Returns the routes that [`Embedded`] shares with the HTTP API.
 fn device_routes() -> Routes<Arc<ApiState>> {
     bank::routes(routes::all(Routes::guarded().tag("Wallet")).tag("Bank"))
         .tag("Mesh")
@@ -135,7 +136,7 @@ fn device_routes() -> Routes<Arc<ApiState>> {
         .post("/v1/dial", "Connect to a peer", mesh::dial)
 }
 
-/// Every route.
+/// Builds the full router: authenticated API routes, login and the wallet page's files.
 fn router(shared: Arc<ApiState>) -> Router {
     let guarded = device_routes()
         .get("/v1/export", "Export mesh data as a file", mesh::export)
@@ -162,11 +163,12 @@ fn router(shared: Arc<ApiState>) -> Router {
         page::enter,
     );
     let all = guarded.merge(door).finish::<Problem>("hundi device API", ABOUT);
-    // The page itself is no secret; what it shows comes from the routes above.
+    // The page's static files need no authentication; all private data comes from the routes above.
     all.merge(page::files()).layer(middleware::from_fn(guard::read_whole)).with_state(shared)
 }
 
-/// Lets through who knows the token. Hashes are compared, which takes the same time for all.
+/// Middleware that requires the API token or a wallet page's session token. Compares hashes, so
+/// timing does not leak the token.
 async fn authorise(State(shared): App, request: Request, next: Next) -> Response {
     let token = guard::bearer(request.headers()).map(|token| blake3::hash(token.as_bytes()));
     if token.is_some_and(|token| Some(token) == shared.token || shared.door.knows(&token)) {
@@ -177,7 +179,7 @@ async fn authorise(State(shared): App, request: Request, next: Next) -> Response
     ApiError::new(StatusCode::UNAUTHORIZED, detail).into_response()
 }
 
-/// JSON of a request. What is wrong with it is a refusal like any other.
+/// JSON body extractor that reports parse failures as an [`ApiError`].
 pub(crate) struct Body<T>(pub(crate) T);
 
 impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
@@ -190,7 +192,7 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
     }
 }
 
-/// A refusal, spelled as problem+json (RFC 9457).
+/// An error response, serialised as `application/problem+json` (RFC 9457).
 pub(crate) struct ApiError(RelayedProblem);
 
 impl ApiError {
@@ -199,18 +201,18 @@ impl ApiError {
             .into()
     }
 
-    /// Marks a request that broke off, and can be sent again.
+    /// Sets the error code and marks the request as safe to retry.
     fn retryable(mut self, code: &str) -> Self {
         (self.0.problem.code, self.0.retryable) = (Some(code.to_owned()), Some(true));
         self
     }
 
-    /// The request cannot be meant.
+    /// Creates a 400 error for an invalid request.
     pub(crate) fn input(detail: impl ToString) -> Self {
         Self::new(StatusCode::BAD_REQUEST, detail.to_string())
     }
 
-    /// The request is meant, and cannot be done as things are.
+    /// Creates a 409 error for a valid request that the current state does not allow.
     pub(crate) fn conflict(detail: impl ToString) -> Self {
         Self::new(StatusCode::CONFLICT, detail.to_string())
     }

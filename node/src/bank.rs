@@ -33,14 +33,17 @@ use std::time::{Duration, Instant};
 use time_jumps::{Jump, Reading};
 use uplink::Uplink;
 
-/// Interval between checks of the clock, and between polls for the confirmation of the digits.
+/// Interval between checks for clock jumps, and between polls for the bank's confirmation of a
+/// pending enrolment.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// After this many polls, the owner is no longer at the counter, and only one in `SLOW_POLL` is sent.
+/// Number of enrolment polls sent at the full rate. By then the owner has probably left the bank,
+/// so only one poll in `SLOW_POLL` is sent.
 const FAST_POLLS: u64 = 300;
 const SLOW_POLL: u64 = 15;
-/// Seconds between requests for the account's village. An open wallet asks more often anyway.
+/// Interval, in seconds, between requests for the village that the bank has assigned to the
+/// account. An open wallet refreshes it more often anyway.
 const VILLAGE_CHECK_S: u32 = 6 * 3_600;
-/// Village boxes that are dialled at once: more than a wallet remembers.
+/// Maximum number of village hubs (boxes) connected at once; more than a wallet stores.
 const BOXES_MAX: usize = 16;
 /// File name of the cached groups module.
 const GROUPS_MODULE: &str = "groups.wasm";
@@ -88,7 +91,7 @@ impl BankLink {
         link
     }
 
-    /// The bank's origin.
+    /// Returns the bank's origin URL.
     pub fn origin(&self) -> &str {
         self.membership.client.origin()
     }
@@ -98,7 +101,7 @@ impl BankLink {
         self.daemon.uplinks.has_bank()
     }
 
-    /// Whether an attempt to connect to the bank has begun, and has neither succeeded nor failed.
+    /// Returns whether an attempt to connect to the bank is in progress.
     pub fn is_connecting(&self) -> bool {
         let is_active =
             |(remote, uplink): &(Remote, Uplink)| *remote == Remote::Bank && uplink.is_active();
@@ -110,7 +113,8 @@ impl BankLink {
         self.uplinks().iter().any(|(_, uplink)| uplink.is_resting())
     }
 
-    /// Whether the link is down only because it has rested, and no connection has failed since.
+    /// Returns whether the link is down only because it was closed to save data, with no failed
+    /// attempt since.
     pub fn is_reopening(&self) -> bool {
         !self.is_online() && self.uplinks().iter().any(|(_, it)| it.is_resting() || it.is_waking())
     }
@@ -120,17 +124,18 @@ impl BankLink {
         !self.connectivity.state().holds()
     }
 
-    /// Whether the owner has chosen promptness over mobile data and battery.
+    /// Returns whether the owner has chosen to stay connected, at the cost of mobile data and
+    /// battery.
     pub fn stays_connected(&self) -> bool {
         self.connectivity.state().plan.stay_connected
     }
 
-    /// Takes the platform's word on whether the network is metered and the wallet is on the screen.
+    /// Records the platform's report of whether the network is metered and the wallet is on screen.
     pub fn set_platform(&self, is_metered: bool, is_wallet_open: bool) {
         self.connectivity.update(|state| state.platform = Some((is_metered, is_wallet_open)));
     }
 
-    /// Connects to the bank now, if the link is resting.
+    /// Connects to the bank immediately if the link was closed to save data.
     pub fn sync_now(&self) {
         self.connectivity.update(|state| state.sync_requests += 1);
     }
@@ -166,7 +171,8 @@ impl BankLink {
     pub fn resume(&self) {
         let jump = self.time.lock().unwrap_or_else(PoisonError::into_inner).advance(Reading::now());
         if jump == Some(Jump::ClockSet) {
-            // The offset described the old setting. Trust the new one until the bank answers.
+            // The stored offset applied to the old clock setting. Use system time until the next
+            // sync with the bank.
             self.membership.set_clock_offset(0, None);
             self.sync_now();
         }
@@ -200,7 +206,7 @@ impl BankLink {
         }
     }
 
-    /// Answers one of the wallet routes that only a joined device has.
+    /// Handles a wallet route that requires the device to have joined a bank.
     pub(crate) async fn handle(&self, route: &str, body: Value) -> Result<Value, RelayedProblem> {
         if let Some(action) = route.strip_prefix(vouchers::PATH).map(str::to_owned) {
             let (now, is_signing) = (self.daemon.clock().now_s(), action == "sign");
@@ -265,7 +271,8 @@ impl BankLink {
         let mut status = json!(phone);
         status["origin"] = json!(self.origin());
         status["carried"] = json!(carried);
-        // A mesh node carries payments in its replica, not in parcels.
+        // `trips` lists courier parcels. It is always empty here, because a mesh node relays
+        // payments through its replica.
         status["trips"] = json!([]);
         Ok(status)
     }
@@ -294,8 +301,8 @@ impl BankLink {
     }
 }
 
-/// Watches for sleep and clock changes, polls for a pending confirmation, and keeps the daemon in
-/// the account's village.
+/// Background task: detects sleep and clock changes, polls for a pending enrolment confirmation,
+/// and keeps the daemon in the village assigned to the account.
 async fn poll(weak: Weak<BankLink>) {
     let (mut polls, mut village_checked) = (0_u64, None::<u32>);
     while let Some(link) = weak.upgrade() {
@@ -303,7 +310,7 @@ async fn poll(weak: Weak<BankLink>) {
         let (membership, now) = (&link.membership, link.daemon.clock().now_s());
         let is_due = village_checked.is_none_or(|at| now.abs_diff(at) >= VILLAGE_CHECK_S);
         if is_due && link.is_online() && membership.digits().is_none() {
-            // A refusal is not worth repeating, but a lost connection is.
+            // Retry soon after a lost connection, but not after the bank has rejected the request.
             let checked = membership.refresh_village().await;
             village_checked = (checked.is_ok() || link.is_online()).then_some(now);
         }

@@ -14,44 +14,44 @@ use thiserror::Error;
 use ureq::http::HeaderValue;
 use ureq::typestate::WithBody;
 
-/// For how long whoever asks waits, unless it is patient.
+/// Default request timeout. [`Client::patient`] removes it.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Within how long a daemon that was just started announces itself, and how often that is looked for.
+/// How long to wait for a starting daemon to publish its address and accept connections.
 const STARTS_WITHIN: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// Bytes of the largest answer: an export of everything that a node holds.
+/// Maximum response size, in bytes. Large enough for a full export of a node.
 const ANSWER_BYTES_MAX: u64 = 1 << 30;
 
-/// Why there is no answer to use.
+/// Error from a call to the local API.
 #[derive(Debug, Error)]
 pub enum ClientError {
     /// The daemon cannot be found.
     #[error(transparent)]
     Home(#[from] HomeError),
-    /// It does not answer.
+    /// The daemon did not respond.
     #[error(
         "the daemon at {address} does not answer ({error}): is it still running? start it with `run`"
     )]
     Unreachable {
-        /// Where it should be.
+        /// The daemon's expected address.
         address: String,
-        /// What happened.
+        /// The underlying error message.
         error: String,
     },
-    /// What it sends does not arrive whole.
+    /// A download was interrupted or could not be written.
     #[error("the download is incomplete ({0}): check the disk and retry")]
     Cut(String),
-    /// It refused, and says why.
+    /// The daemon returned an error response.
     #[error("{detail}")]
     Refused {
         /// The HTTP status.
         status: u16,
-        /// What happened and what to do.
+        /// The error message, with the cause and the next step.
         detail: String,
     },
-    /// It said something else than agreed.
+    /// The response is not the expected JSON.
     #[error(
         "cannot parse the daemon's response ({0}): check that it is the same version as this command"
     )]
@@ -65,7 +65,7 @@ pub struct Client {
     agent: ureq::Agent,
     base: String,
     token: String,
-    /// One more header of everything that it posts.
+    /// Extra header added to every `POST` request.
     header: Option<(&'static str, HeaderValue)>,
 }
 
@@ -73,7 +73,7 @@ impl Client {
     /// Finds the daemon that runs in `home`.
     ///
     /// # Errors
-    /// When none has announced itself there.
+    /// Fails if no daemon has published its address there.
     pub fn find(home: &Home) -> Result<Self, ClientError> {
         let (file, token) = home.find_api()?;
         let base = format!("http://{}", file.address);
@@ -81,15 +81,15 @@ impl Client {
         Ok(Self { dir, agent, base, token, header: None })
     }
 
-    /// The directory of the daemon that it speaks with.
+    /// Returns the daemon's data directory.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// As [`Client::find`]; a daemon that was started just now gets some seconds to announce itself.
+    /// Like [`Client::find`], but waits a few seconds for a daemon that is still starting.
     ///
     /// # Errors
-    /// When none has announced itself there by then.
+    /// Fails if no daemon has published its address by then.
     pub fn find_started(home: &Home) -> Result<Self, ClientError> {
         Self::find_within(home, STARTS_WITHIN)
     }
@@ -106,13 +106,14 @@ impl Client {
         Self::find(home)
     }
 
-    /// The same for questions that may take minutes: it waits while the connection holds.
+    /// Returns a copy of the client without a timeout, for requests that may take minutes.
     #[must_use]
     pub fn patient(&self) -> Self {
         Self { agent: agent(None), ..self.clone() }
     }
 
-    /// The same with a header on everything that it posts. Its text may be in any language, on one line.
+    /// Returns a copy of the client that adds a header to every `POST`. `text` may be non-ASCII;
+    /// control characters become spaces.
     #[must_use]
     pub fn with_header(&self, name: &'static str, text: &str) -> Self {
         let line = text.replace(char::is_control, " ");
@@ -120,7 +121,7 @@ impl Client {
         Self { header, ..self.clone() }
     }
 
-    /// Asks for a resource.
+    /// Sends a `GET` request and parses the JSON response.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -128,7 +129,7 @@ impl Client {
         json(&self.read(path)?)
     }
 
-    /// Asks for a resource that is not JSON.
+    /// Sends a `GET` request and returns the raw response body.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -137,10 +138,10 @@ impl Client {
         self.finish(request.header("authorization", format!("Bearer {}", self.token)).call())
     }
 
-    /// Writes a resource to a file as it comes: it may be larger than the memory.
+    /// Sends a `GET` request and streams the response body to `to`, so it need not fit in memory.
     ///
     /// # Errors
-    /// See [`ClientError`]; what the file's disk refuses is one of them.
+    /// See [`ClientError`]. Failures to write to `to` are included.
     pub fn download(&self, path: &str, to: &mut impl Write) -> Result<(), ClientError> {
         let request = self.agent.get(format!("{}{path}", self.base));
         let answer = request.header("authorization", format!("Bearer {}", self.token)).call();
@@ -192,7 +193,7 @@ impl Client {
         let mut answer = answer.map_err(unreachable)?;
         let status = answer.status();
         let page = answer.body().mime_type().is_some_and(|it| it == "text/html");
-        // The token is that of the daemon which announced itself: whoever does not know it has taken its port.
+        // An HTML page or a rejected token means that another program has taken the daemon's port.
         if page || status == ureq::http::StatusCode::UNAUTHORIZED {
             let error = "another program is using that address".to_owned();
             return Err(ClientError::Unreachable { address: self.base.clone(), error });
@@ -211,9 +212,10 @@ impl Client {
 }
 
 fn agent(patience: Option<Duration>) -> ureq::Agent {
-    // A daemon that has answered before it had read all of a request ends the connection: none is used twice.
+    // Disable connection reuse: a daemon that responds before reading a whole request closes the
+    // connection.
     let config = ureq::Agent::config_builder().http_status_as_error(false).max_idle_connections(0);
-    // It is on this machine: no proxy of the surroundings sees the token.
+    // The daemon is local. Ignore proxies from the environment, which must not see the token.
     let config = config.proxy(None);
     config.timeout_global(patience).build().into()
 }
@@ -257,7 +259,7 @@ mod tests {
         daemon.join().unwrap();
     }
 
-    /// After a power cut its port may be somebody else's: a web server's, or another device's.
+    /// After a power cut, a web server or another device may have taken the daemon's port.
     #[test]
     fn another_program_on_the_port_is_not_the_daemon() {
         for head in ["200 OK\r\ncontent-type: text/html", "401 Unauthorized"] {
@@ -279,7 +281,8 @@ mod tests {
         }
     }
 
-    /// As a server does that answers before all of a request has arrived.
+    /// The mock server closes each connection, as a daemon does when it responds before reading the
+    /// whole request.
     #[test]
     fn a_connection_that_the_daemon_ends_is_not_used_again() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -20,43 +20,44 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// All held.
+/// Exit code for success.
 pub const EXIT_OK: u8 = 0;
-/// Meant, and refused; or an expectation failed.
+/// Exit code for a valid command that was rejected, or a failed check.
 pub const EXIT_REFUSED: u8 = 1;
-/// Not meant as typed.
+/// Exit code for invalid usage or input.
 pub const EXIT_USAGE: u8 = 2;
-/// Something is missing on this machine.
+/// Exit code for a required resource that is unavailable.
 pub const EXIT_LACKS: u8 = 3;
 
-/// What a command has to say.
+/// The output of a command.
 #[derive(Debug)]
 pub struct Report {
-    /// For people.
+    /// Human-readable output.
     pub text: String,
-    /// For programs.
+    /// Machine-readable output, printed with `--json`.
     pub json: Value,
     /// The exit status.
     pub exit: u8,
 }
 
 impl Report {
-    /// A report of something that was done.
+    /// Creates a report with a successful exit status.
     pub fn new(text: impl Into<String>, json: Value) -> Self {
         Self { text: text.into(), json, exit: EXIT_OK }
     }
 
-    /// What was done, with an answer of the API as it is.
+    /// Creates a successful report whose JSON output is the API response `answer`.
     pub fn answered(text: impl Into<String>, answer: &impl Serialize) -> Self {
-        // Answers are plain data.
+        // API responses are plain data, so serialisation cannot fail.
         Self::new(text, serde_json::to_value(answer).unwrap_or_default())
     }
 }
 
-/// Columns of a terminal that nobody has made wider.
+/// Default terminal width, in columns.
 const COLUMNS: usize = 80;
 
-/// A text behind its label, in lines that a terminal shows whole. What is longer by itself, as a path, stays in one piece.
+/// Word-wraps `text` to 80 columns, indented after `label`. Long words, such as paths, are not
+/// split.
 pub fn paragraph(label: &str, text: &str) -> String {
     let (mut shown, mut column) = (label.to_owned(), label.chars().count());
     let margin = column;
@@ -88,27 +89,27 @@ pub fn limits_reached(counts: &BTreeMap<String, u64>) -> String {
     paragraph("limits    ", &text)
 }
 
-/// Why a command did not do what was asked.
+/// A command's error and exit status.
 #[derive(Debug)]
 pub struct Failure {
-    /// What happened and what to do.
+    /// The error, with the cause and the next step.
     pub error: Error,
     /// The exit status.
     pub exit: u8,
 }
 
 impl Failure {
-    /// Not meant as typed.
+    /// Creates a failure for invalid usage or input ([`EXIT_USAGE`]).
     pub fn usage(error: impl Into<Error>) -> Self {
         Self { error: error.into(), exit: EXIT_USAGE }
     }
 
-    /// Something is missing on this machine.
+    /// Creates a failure for an unavailable resource ([`EXIT_LACKS`]).
     pub fn lacks(error: impl Into<Error>) -> Self {
         Self { error: error.into(), exit: EXIT_LACKS }
     }
 
-    /// Meant, and refused.
+    /// Creates a failure for a valid command that was rejected ([`EXIT_REFUSED`]).
     pub fn refused(error: impl Into<Error>) -> Self {
         Self { error: error.into(), exit: EXIT_REFUSED }
     }
@@ -134,11 +135,11 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// What was typed. For what cannot be meant, and for help, it has all been said, and the exit status is
-/// left: with `--json` there is one object on standard output also then.
+/// Parses the process's arguments, printing any help or usage error. With `--json`, a usage error
+/// is also printed as one object on standard output.
 ///
 /// # Errors
-/// The exit status.
+/// Returns the exit status to use after help or a usage error has been printed.
 pub fn parse<A: Parser>() -> Result<A, ExitCode> {
     parse_grouped(&[])
 }
@@ -162,21 +163,22 @@ pub fn parse_grouped_from<A: Parser>(
     let command = help::grouped(as_meant(A::command()), groups);
     let matches = command.try_get_matches_from(words.into_iter().map(typed));
     matches.and_then(|matches| A::from_arg_matches(&matches)).map_err(|error| {
-        // Nobody is there to tell when it cannot be printed.
+        // A failure to print the error cannot be reported anywhere.
         drop(error.print());
         let json = std::env::args_os().any(|word| word == "--json");
         let exit = if error.use_stderr() { EXIT_USAGE } else { EXIT_OK };
         if json && exit != EXIT_OK {
             let shown = error.to_string();
             let detail = shown.trim_start_matches("error: ").trim_end();
-            // Who has stopped reading wants no more.
+            // Ignore write errors: the reader may have closed the pipe.
             let _unread = print(&format!("{}\n", json!({ "error": detail, "exit": exit })));
         }
         ExitCode::from(exit)
     })
 }
 
-/// A variable that is empty says nothing, and `~` is the home directory also where the shell leaves it.
+/// Configures `command` to ignore empty environment variables and to expand `~` in paths that the
+/// shell left unexpanded.
 fn as_meant(command: Command) -> Command {
     let is_empty = |name: &OsStr| std::env::var_os(name).is_some_and(|value| value.is_empty());
     let command = command.mut_args(|arg| {
@@ -196,7 +198,8 @@ fn from_home(path: PathBuf) -> PathBuf {
     }
 }
 
-/// An argument as it was meant: without the marks and quotes that word processors, mails and messengers put around it.
+/// Removes the invisible characters, typographic quotes and dashes that word processors and
+/// messaging apps add to a pasted argument.
 fn typed(argument: OsString) -> OsString {
     let Some(text) = argument.to_str().filter(|_| !Path::new(&argument).exists()) else {
         return argument;
@@ -212,7 +215,7 @@ fn typed(argument: OsString) -> OsString {
     let inside =
         quoted.iter().find_map(|(open, close)| text.strip_prefix(*open)?.strip_suffix(*close));
     let text = inside.unwrap_or(text);
-    // Two hyphens become a dash.
+    // Undo the autocorrection of `--` to a dash.
     match text.strip_prefix(['–', '—']) {
         Some(flag) if flag.starts_with(|it: char| it.is_ascii_lowercase()) => {
             format!("--{flag}").into()
@@ -221,8 +224,8 @@ fn typed(argument: OsString) -> OsString {
     }
 }
 
-/// Says what came of a command: exactly one JSON object on standard output, or text for people;
-/// what went wrong on standard error in either case.
+/// Prints a command's result and returns its exit code. Standard output gets exactly one JSON
+/// object if `json` is set, otherwise text. Errors go to standard error in both modes.
 pub fn finish(program: &str, json: bool, outcome: Result<Report, Failure>) -> ExitCode {
     let (exit, object) = match outcome {
         Ok(report) => {
@@ -239,12 +242,12 @@ pub fn finish(program: &str, json: bool, outcome: Result<Report, Failure>) -> Ex
     ExitCode::from(if printed.is_ok() { exit } else { EXIT_LACKS })
 }
 
-/// Tells whoever looks on at standard error, if anybody still does.
+/// Prints a line to standard error, ignoring write errors.
 pub fn tell(text: impl Display) {
     drop(writeln!(std::io::stderr(), "{text}"));
 }
 
-/// Prints to whoever reads. One that has read enough, as `head` has, is no failure.
+/// Writes to standard output. A broken pipe, as with `head`, is not an error.
 fn print(text: &str) -> Result<(), ()> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -258,10 +261,10 @@ fn print(text: &str) -> Result<(), ()> {
     }
 }
 
-/// The directory of `program` when none is named.
+/// Returns the default data directory of `program`.
 ///
 /// # Errors
-/// When the user has no home directory.
+/// Fails if `HOME` is not set.
 pub fn default_dir(program: &str) -> Result<PathBuf, Failure> {
     let home = std::env::var_os("HOME");
     let home = home.ok_or_else(|| {
@@ -297,7 +300,7 @@ pub struct NetworkArgs {
 }
 
 impl NetworkArgs {
-    /// Whether and how to use Bluetooth.
+    /// Returns the Bluetooth configuration, or `None` if Bluetooth is disabled.
     pub fn bluetooth(&self) -> Option<Bluetooth> {
         let adapter = self.ble.clone()?;
         let adapter = (!adapter.is_empty()).then_some(adapter);
@@ -305,10 +308,10 @@ impl NetworkArgs {
     }
 }
 
-/// Parses an address that only this machine reaches.
+/// Parses a loopback socket address.
 ///
 /// # Errors
-/// What is wrong, in words.
+/// Returns a message for the user if `text` is not one.
 pub fn parse_loopback(text: &str) -> Result<SocketAddr, String> {
     let address: SocketAddr = text.parse().map_err(|_| "not IP:PORT".to_owned())?;
     if !address.ip().is_loopback() {
@@ -317,13 +320,13 @@ pub fn parse_loopback(text: &str) -> Result<SocketAddr, String> {
     Ok(address)
 }
 
-/// What a reach list has that lets everybody in.
+/// Wildcard entry in a peer allowlist, which allows all peers.
 pub const EVERYBODY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 
-/// Parses `none`, `all`, which is [`EVERYBODY`], or a list of addresses with commas.
+/// Parses a peer allowlist: `none`, `all` ([`EVERYBODY`]) or comma-separated addresses.
 ///
 /// # Errors
-/// What is wrong, in words.
+/// Returns a message for the user if an address is invalid.
 pub fn parse_reach(text: &str) -> Result<Vec<SocketAddr>, String> {
     if text == "none" {
         return Ok(Vec::new());

@@ -47,35 +47,36 @@ pub use links::Peer;
 pub use shelf::{Overlay, open_engine};
 pub(crate) use uplinks::{Remote, Uplinks};
 
-/// Requests waiting for the daemon's task: callers of the local API, each waiting for its answer.
+/// Capacity of the queue of requests to the daemon's task.
 const REQUESTS_MAX: usize = 256;
-/// Links of the network side beyond those that the engine serves: it is the engine that says who goes
-/// for a newcomer, and a link takes up to a second to end.
+/// Extra transport links allowed beyond the engine's limit. The engine chooses which peer to evict
+/// for a new one, and closing a link takes up to a second.
 const LINKS_ENDING: usize = 64;
-/// Events waiting for the gateway's intake. When it lags further it is told to look at everything.
+/// Capacity of the event queue read by the gateway. On overflow, the gateway is told to rescan all
+/// items.
 const EVENTS_MAX: usize = 16 * 1024;
 
-/// How a daemon runs.
+/// Daemon configuration.
 #[derive(Debug)]
 pub struct Config {
-    /// The network.
+    /// The network definition, from the genesis file.
     pub network: Network,
     /// The store's directory.
     pub store: PathBuf,
-    /// The device's keys; none for a relay.
+    /// The device's keys, or `None` for a relay-only node.
     pub keys: Option<Keys>,
     /// Addresses to listen on.
     pub listen: Vec<SocketAddr>,
     /// Whether to find peers with mDNS.
     pub mdns: bool,
-    /// The addresses that may be reached; none means all.
+    /// Allowlist of peer addresses, or `None` to allow all.
     pub reach: Option<libp2p::ReachList>,
-    /// Whether and how to use Bluetooth.
+    /// Bluetooth configuration, or `None` to disable Bluetooth.
     pub bluetooth: Option<Bluetooth>,
-    /// What the engine does of itself.
+    /// Engine configuration.
     pub engine: EngineConfig,
-    /// Bytes that have to be free on the store's disk for others to be heard: who hears something has to keep it, and ends if
-    /// it cannot. With 0 it hears them in any case.
+    /// Minimum free space on the store's disk, in bytes. Below it the daemon stops reading from
+    /// peers, because a failed write would terminate it. 0 disables the check.
     pub free_bytes_min: u64,
 }
 
@@ -90,61 +91,62 @@ pub struct Platform {
     pub store: StoreOptions,
 }
 
-/// Why a daemon does not start.
+/// Error starting a daemon.
 #[derive(Debug, Error)]
 pub enum StartError {
-    /// The store does not open.
+    /// The store could not be opened.
     #[error(transparent)]
     Store(#[from] OpenError),
-    /// The store opens but cannot be read.
+    /// The store opened but could not be read.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// What is stored does not make an engine.
+    /// The engine could not be loaded from the stored data.
     #[error("the store cannot be used: {0}")]
     Load(#[from] LoadError),
-    /// The network side does not start.
+    /// The libp2p transport failed to start.
     #[error(transparent)]
     Transport(#[from] libp2p::StartError),
-    /// Bluetooth does not start, whatever its adapter does.
+    /// The Bluetooth transport failed to start. Adapter problems do not cause this error.
     #[error("cannot start Bluetooth: {0}")]
     Bluetooth(#[from] ble::StartError),
 }
 
-/// Why a daemon that ran has ended of itself.
+/// The store failure that terminated a running daemon.
 #[derive(Debug, Error)]
 pub enum StoreFailed {
-    /// Something could not be made durable.
+    /// A write could not be committed.
     #[error(transparent)]
     Commit(#[from] CommitError),
-    /// Something that is stored could not be read, and nothing can be decided without it.
+    /// Stored data that the engine needs could not be read.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
-/// The daemon has stopped: its store failed or it was told to stop.
+/// The daemon has stopped, on request or because its store failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("the daemon has stopped: see its log, then start it again")]
 pub struct Stopped;
 
-/// Something for whoever listens beside the device: the gateway's intake.
+/// An engine event, delivered to the program that embeds the daemon, such as the gateway.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DaemonEvent {
-    /// What the engine said.
+    /// The engine's event.
     pub event: Event,
-    /// The item it is about, if it names one.
+    /// The encoded item that the event refers to, if any.
     pub item: Option<Vec<u8>>,
 }
 
-/// Who listens: the receiver, and whether events were lost since it was last looked at.
+/// Receiver of daemon events, with an overflow flag.
 #[derive(Debug)]
 pub struct Listener {
-    /// The events.
+    /// The event queue.
     pub events: mpsc::Receiver<DaemonEvent>,
-    /// Set when an event found no room: look at everything the node holds, then clear it first.
+    /// Set when an event was dropped because the queue was full. Clear it, then rescan all of the
+    /// node's items.
     pub missed: Arc<AtomicBool>,
 }
 
-/// A running daemon. Cheap to clone.
+/// Handle to a running daemon. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Daemon {
     requests: mpsc::Sender<Request>,
@@ -160,7 +162,7 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    /// Starts a daemon; the join handle ends when it stops.
+    /// Starts a daemon. The join handle completes when it stops.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -181,7 +183,7 @@ impl Daemon {
         Self::start_with(config, platform, Vec::new()).await
     }
 
-    /// Like [`Daemon::start_on`], with instructions that apply before any link comes up.
+    /// Like [`Daemon::start_on`], with `controls` applied to the engine before any link comes up.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -194,7 +196,7 @@ impl Daemon {
         tracing::info!(?report, "store open");
         let store = Arc::new(store);
         let network_id = config.network.id();
-        // An index built anew, or damage: then every item is looked at again.
+        // After an index rebuild or damage, the engine re-verifies every item.
         let rebuilt = matches!(report.index, IndexState::Rebuilt { .. });
         let sound = !rebuilt && report.damage.is_empty();
         let links = u32::try_from(config.engine.links + LINKS_ENDING).unwrap_or(u32::MAX);
@@ -246,20 +248,20 @@ impl Daemon {
         Ok((daemon, Listener { events: listener, missed }, task))
     }
 
-    /// Has the device do something; the answer comes when what it says is durable.
+    /// Executes an engine command and returns its typed result once its effects are durable.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn command<A: Ask>(&self, asked: A) -> Result<A::Answer, Stopped> {
         let answer = self.carry_out(asked.into()).await?;
-        // The engine answers what it is asked.
+        // The engine always returns the answer type that matches the command.
         A::read(answer).ok_or(Stopped)
     }
 
-    /// As [`Daemon::command`], where the type of the answer is not known.
+    /// Like [`Daemon::command`], with an untyped command and result.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn carry_out(&self, command: Command) -> Result<Answer, Stopped> {
         let (reply, answer) = oneshot::channel();
         let request = Request::Command { command: Box::new(command), reply };
@@ -267,23 +269,23 @@ impl Daemon {
         answer.await.map_err(|_| Stopped)
     }
 
-    /// Gives the engine an instruction about the mesh. Later requests see its effect.
+    /// Sends a mesh control instruction to the engine. Later requests see its effect.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn control(&self, control: Control) -> Result<(), Stopped> {
         self.requests.send(Request::Control(control)).await.map_err(|_| Stopped)
     }
 
-    /// Joins a village, whichever one the device's bank names.
+    /// Joins a village (a local replication group), overriding the one assigned by the bank.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn join_village(&self, name: VillageName) -> Result<(), Stopped> {
         self.set_village(Some(name), true).await
     }
 
-    /// Joins the village that the bank names, unless the owner chose one.
+    /// Joins the village assigned by the bank, unless the owner chose one.
     pub(crate) async fn follow_village(&self, name: Option<VillageName>) -> Result<(), Stopped> {
         self.set_village(name, false).await
     }
@@ -305,10 +307,11 @@ impl Daemon {
         self.village.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The alerts held, and the limits that the engine and the transports have reached.
+    /// Returns the status of the node's fraud alerts, and how often each engine and transport limit
+    /// has been hit.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn mesh_health(&self) -> Result<MeshHealth, Stopped> {
         let now = self.clock.now_s();
         let query = self.ask(move |engine, _| {
@@ -335,11 +338,11 @@ impl Daemon {
         self.is_box
     }
 
-    /// Asks the engine something, with the shelf that it reads, at a moment between two inputs. The answer comes when everything
-    /// that the engine held at that moment is durable.
+    /// Runs a read-only query on the engine and its item store, between two inputs. Returns once
+    /// all the state that the query could see is durable.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn ask<T: Send + 'static>(
         &self,
         question: impl FnOnce(&Engine, &dyn Shelf) -> T + Send + 'static,
@@ -348,70 +351,70 @@ impl Daemon {
         let question =
             Box::new(move |engine: &Engine, shelf: &dyn Shelf| -> driver::DeferredReply {
                 let said = question(engine, shelf);
-                // Nobody waits any more: nothing to tell.
+                // The caller may have gone away.
                 Box::new(move || drop(reply.send(said)))
             });
         self.requests.send(Request::Ask(question)).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
-    /// Takes messages that were read from another device's screen, as on a link with it; returns when what they have
-    /// led to is durable.
+    /// Processes messages scanned from another device's QR codes as if they had arrived on a link.
+    /// Returns once their effects are durable.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn hear(&self, messages: Vec<Vec<u8>>) -> Result<(), Stopped> {
         let (reply, answer) = oneshot::channel();
         self.requests.send(Request::Hear { messages, reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
-    /// The items that the node holds, in an order in which they can be applied: for a file.
+    /// Returns all of the node's items for export, in an order in which they can be applied.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn items(&self) -> Result<Vec<Vec<u8>>, Stopped> {
         let (reply, answer) = oneshot::channel();
         self.requests.send(Request::Items { reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
-    /// The links that are up.
+    /// Returns the connected peers.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn peers(&self) -> Result<Vec<Peer>, Stopped> {
         let (reply, answer) = oneshot::channel();
         self.requests.send(Request::Peers { reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
-    /// Where nodes of other networks were met last.
+    /// Returns the addresses of recently seen peers that belong to a different hundi network.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn strangers(&self) -> Result<Vec<SocketAddr>, Stopped> {
         let (reply, answer) = oneshot::channel();
         self.requests.send(Request::Strangers { reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
-    /// Where the node listens.
+    /// Returns the node's listen addresses.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn listening(&self) -> Result<Vec<SocketAddr>, Stopped> {
         let (reply, answer) = oneshot::channel();
         self.requests.send(Request::Listening { reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
-    /// How Bluetooth is; none where it was not asked for.
+    /// Returns the Bluetooth adapter's state, or `None` if Bluetooth is disabled.
     pub fn bluetooth(&self) -> Option<Adapter> {
         self.adapter.as_ref().map(|adapter| adapter.borrow().clone())
     }
 
-    /// A session for a payment request, to be named in its hints.
+    /// Creates a Bluetooth session to include in a payment request's connection hints.
     ///
     /// # Errors
     /// See [`NoBluetooth`].
@@ -420,11 +423,11 @@ impl Daemon {
         Invitation::new(&adapter)
     }
 
-    /// Puts a request's session on the air, in place of any other, until its payer has said goodbye
-    /// or it expires.
+    /// Advertises a payment request's Bluetooth session, replacing any other, until the payer has
+    /// paid and disconnected or the request expires.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn show(
         &self,
         invitation: Invitation,
@@ -435,12 +438,12 @@ impl Daemon {
         self.requests.send(Request::Show(shown)).await.map_err(|_| Stopped)
     }
 
-    /// Looks for the payee of a payment that was made, by Bluetooth, for [`SEARCH_S`] seconds.
-    /// Whether it does: not where its request names no session, this device has no adapter in use,
-    /// or the payment is answered.
+    /// Searches for the payee over Bluetooth for up to [`SEARCH_S`] seconds, to deliver payment
+    /// `id`. Returns `false` without searching if the request has no Bluetooth session, this device
+    /// has no usable adapter, or the payee has already responded.
     ///
     /// # Errors
-    /// When the daemon has stopped.
+    /// Fails if the daemon has stopped.
     pub async fn pay_nearby(&self, request: &PaymentRequest, id: Hash) -> Result<bool, Stopped> {
         let mut hints = request.hints.iter();
         let session = hints.find_map(|hint| hint::decode(hint).ok());
@@ -452,17 +455,17 @@ impl Daemon {
         answer.await.map_err(|_| Stopped)
     }
 
-    /// The network side: dialling and the reach list.
+    /// Returns the libp2p handle, for dialling peers and setting the allowlist.
     pub fn transport(&self) -> &libp2p::Handle {
         &self.transport
     }
 
-    /// What carries the links of pages, for whoever serves their sockets.
+    /// Returns the WebSocket transport, to which a server hands connections from browser wallets.
     pub fn sockets(&self) -> &websocket::Handle {
         &self.sockets
     }
 
-    /// The clock that the engine runs on.
+    /// Returns the engine's clock.
     pub fn clock(&self) -> &Clock {
         &self.clock
     }
@@ -477,13 +480,13 @@ impl Daemon {
         self.sockets.initiate(socket, register).await;
     }
 
-    /// Stops the daemon, and returns when it has ended: links are closed with a goodbye, nothing is on
-    /// the air any more, what was accepted is durable.
+    /// Stops the daemon and waits until links are closed gracefully, Bluetooth advertising has
+    /// ended and accepted data is durable.
     pub async fn stop(&self) {
         let (ended, end) = oneshot::channel();
-        // Already stopped otherwise.
+        // Sending fails only if the daemon has already stopped.
         if self.requests.send(Request::Stop(ended)).await.is_ok() {
-            // It says nothing: with the daemon this end goes.
+            // Nothing is ever sent: the channel closes when the daemon's task ends.
             let _gone = end.await;
         }
     }

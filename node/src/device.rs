@@ -12,10 +12,10 @@ use std::io;
 
 const FILE: &str = "author";
 
-/// Makes the keys of a new device and takes the network's genesis file.
+/// Generates and stores a new device's keys, then writes the network's genesis file.
 ///
 /// # Errors
-/// When the directory is set up already or cannot be written.
+/// Fails if the directory is already initialised or cannot be written.
 pub fn make(home: &Home, network: &Network, bank: BankNumber) -> Result<Keys, HomeError> {
     let (signing, sealing) = (secret(home)?, secret(home)?);
     let mut number = [0; 32];
@@ -25,10 +25,10 @@ pub fn make(home: &Home, network: &Network, bank: BankNumber) -> Result<Keys, Ho
     keys(home)
 }
 
-/// Reads the keys of a device.
+/// Reads a device's keys.
 ///
 /// # Errors
-/// When there are none, they are damaged, or others can read them.
+/// Fails if the key file is missing, damaged or readable by other users.
 pub fn keys(home: &Home) -> Result<Keys, HomeError> {
     let bank = home.read_secret(FILE, "bank")?;
     let signing = SecretKey::from_seed(&home.read_secret(FILE, "signing")?);

@@ -3,15 +3,15 @@
 use rustix::fs::{StatVfsMountFlags, statvfs};
 use std::path::Path;
 
-/// Bytes that may still be written to the disk with this file or directory: none where nothing may be written, as after the disk
-/// has failed. Nothing where the system does not say.
+/// Returns the free bytes on the file system that contains `path`: 0 if it is read-only, as after a
+/// disk failure, and `None` if unknown.
 pub fn free_bytes(path: &Path) -> Option<u64> {
     let disk = statvfs(path).ok().filter(|disk| disk.f_blocks > 0)?;
     let is_read_only = disk.f_flag.contains(StatVfsMountFlags::RDONLY);
     Some(if is_read_only { 0 } else { disk.f_bavail.saturating_mul(disk.f_frsize) })
 }
 
-/// Bytes that the disk with this file or directory has in all. Nothing where the system does not say.
+/// Returns the total size, in bytes, of the file system that contains `path`, or `None` if unknown.
 pub fn size_bytes(path: &Path) -> Option<u64> {
     let disk = statvfs(path).ok().filter(|disk| disk.f_blocks > 0)?;
     Some(disk.f_blocks.saturating_mul(disk.f_frsize))

@@ -15,21 +15,22 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use thiserror::Error;
 
-/// Why a directory cannot be used as it is.
+/// Error accessing a data directory.
 #[derive(Debug, Error)]
 pub enum HomeError {
-    /// Nothing has been set up there.
+    /// The directory has not been initialised.
     #[error("{0} is not set up: run `init` first, or name another directory with --dir")]
     NotInitialised(PathBuf),
-    /// Something has been set up there already.
+    /// The directory is already initialised.
     #[error("{0} is already set up: its keys are kept; choose another directory with --dir")]
     AlreadyInitialised(PathBuf),
-    /// It was set up, and its keys are gone: a backup was restored, which never holds any.
+    /// The directory is initialised but has no keys, as after restoring a backup (backups exclude
+    /// keys).
     #[error(
         "{0} has no keys: they are never in a backup. Make new ones with `init` in another directory, have your bank enrol them, and report the old ones lost"
     )]
     KeysMissing(PathBuf),
-    /// Others could read or change what is secret.
+    /// Other users can access a secret file or directory.
     #[error(
         "others can read {path} (mode {mode:o}): run `chmod {want:o} {path}`. If somebody else may \
          have read it, enrol a new key"
@@ -37,34 +38,34 @@ pub enum HomeError {
     Permissions {
         /// The file or directory.
         path: PathBuf,
-        /// Its mode.
+        /// The actual permission bits.
         mode: u32,
-        /// The mode it must have.
+        /// The required permission bits.
         want: u32,
     },
-    /// The genesis file is not one.
+    /// The genesis file is invalid.
     #[error("{path} is not the genesis file of a hundi network: {error}")]
     Genesis {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The decoding error.
         error: DecodeError,
     },
-    /// A file of ours does not hold what we wrote.
+    /// A file in the directory is corrupt.
     #[error("{0} is damaged")]
     Damaged(PathBuf),
-    /// No daemon runs there.
+    /// No daemon is running in the directory.
     #[error("nothing is running in {0}: start it with `run`")]
     NotRunning(PathBuf),
-    /// A link to what is not there.
+    /// The path goes through a dangling symbolic link.
     #[error("{0} is a dangling symbolic link: is its disk mounted?")]
     Dangling(PathBuf),
-    /// The operating system refused.
+    /// An I/O operation failed.
     #[error("{path}: {error}")]
     Io {
         /// The file or directory.
         path: PathBuf,
-        /// What it said.
+        /// The operating system's error.
         error: io::Error,
     },
 }
@@ -75,26 +76,26 @@ impl HomeError {
     }
 }
 
-/// Where a daemon can be reached, as it tells in `api.json`.
+/// Contents of `api.json`, in which a running daemon publishes its address.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ApiFile {
-    /// The address of its local API.
+    /// Address of the daemon's local API.
     pub address: SocketAddr,
-    /// Its process.
+    /// The daemon's process ID.
     pub pid: u32,
 }
 
-/// A directory with secrets.
+/// A data directory, accessible only to its owner.
 #[derive(Clone, Debug)]
 pub struct Home {
     dir: PathBuf,
 }
 
 impl Home {
-    /// The directory of a device that has been set up.
+    /// Opens an initialised data directory.
     ///
     /// # Errors
-    /// When it has not been, or others can read it.
+    /// Fails if it is not initialised, or other users can access it.
     pub fn open(dir: &Path) -> Result<Self, HomeError> {
         let home = Self { dir: dir.to_owned() };
         if !is_there(&home.genesis_path())? {
@@ -104,10 +105,10 @@ impl Home {
         Ok(home)
     }
 
-    /// Makes the directory, for its owner alone.
+    /// Creates the data directory with owner-only permissions.
     ///
     /// # Errors
-    /// When it is set up already, or cannot be made.
+    /// Fails if it is already initialised or cannot be created.
     pub fn create(dir: &Path) -> Result<Self, HomeError> {
         let home = Self { dir: dir.to_owned() };
         if is_there(&home.genesis_path())? {
@@ -125,11 +126,11 @@ impl Home {
         Ok(home)
     }
 
-    /// A directory that holds keys, set up or not: where a bank's root is kept away from everything
-    /// else.
+    /// Opens a directory that contains keys, initialised or not, such as the offline directory of a
+    /// bank's root key.
     ///
     /// # Errors
-    /// When it has none, or others can read it.
+    /// Fails if it has no keys, or other users can access it.
     pub fn open_keys(dir: &Path) -> Result<Self, HomeError> {
         if !is_there(&dir.join("keys"))? {
             return Err(HomeError::NotInitialised(dir.to_owned()));
@@ -138,12 +139,12 @@ impl Home {
         Ok(Self { dir: dir.to_owned() })
     }
 
-    /// The directory.
+    /// Returns the data directory's path.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// The store's directory.
+    /// Returns the path of the store's subdirectory.
     pub fn store(&self) -> PathBuf {
         self.dir.join("store")
     }
@@ -152,34 +153,35 @@ impl Home {
         self.dir.join("genesis")
     }
 
-    /// Takes a genesis file. The last step of setting up: with it the directory is in use.
+    /// Writes the genesis file. This is the last step of setup: it marks the directory as
+    /// initialised.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write_genesis(&self, network: &Network) -> Result<PathBuf, HomeError> {
         let path = self.genesis_path();
         write_new(&path, &network.encode(), 0o600)?;
         Ok(path)
     }
 
-    /// The network.
+    /// Reads the network definition from the genesis file.
     ///
     /// # Errors
-    /// When the genesis file is missing or damaged.
+    /// Fails if the genesis file is missing or damaged.
     pub fn network(&self) -> Result<Network, HomeError> {
         read_genesis(&self.genesis_path())
     }
 
-    /// Writes secrets of `NAME hex` lines to a new file, for its owner alone.
+    /// Writes secrets to a new owner-only key file, as `NAME hex` lines.
     ///
     /// # Errors
-    /// When the file exists or cannot be written.
+    /// Fails if the file exists or cannot be written.
     pub fn write_secrets(&self, name: &str, secrets: &[(&str, [u8; 32])]) -> Result<(), HomeError> {
         let dir = self.dir.join("keys");
         if !dir.exists() {
             DirBuilder::new().mode(0o700).create(&dir).map_err(HomeError::io(&dir))?;
-            // Backup tools that honour the mark leave the keys alone: a restored wallet must
-            // enrol new keys, or it could contradict itself (docs/internals/threat-model.md).
+            // `CACHEDIR.TAG` makes backup tools skip the keys. A restored wallet must enrol new
+            // keys, or it could sign conflicting entries (docs/internals/threat-model.md).
             let mark =
                 b"Signature: 8a477f597d28d172789f06886806bc55\n# hundi keys: not to be backed up\n";
             write_new(&dir.join("CACHEDIR.TAG"), mark, 0o600)?;
@@ -187,30 +189,30 @@ impl Home {
         write_new(&dir.join(name), lines(secrets).as_bytes(), 0o600)
     }
 
-    /// Adds a secret to a key file that is there.
+    /// Appends a secret to an existing key file.
     ///
     /// # Errors
-    /// When the file cannot be read or written; it holds what it held before.
+    /// Fails if the file cannot be read or written; it is then unchanged.
     pub fn add_secret(&self, file: &str, name: &str, secret: [u8; 32]) -> Result<(), HomeError> {
         let mut text = self.read_key_file(file)?;
         text.push_str(&lines(&[(name, secret)]));
         self.replace(&format!("keys/{file}"), text.as_bytes())
     }
 
-    /// Reads the secret `name` of a key file.
+    /// Reads the secret `name` from a key file.
     ///
     /// # Errors
-    /// When the file is missing, damaged, or readable by others.
+    /// Fails if the file is missing, damaged or readable by other users.
     pub fn read_secret(&self, file: &str, name: &str) -> Result<[u8; 32], HomeError> {
         let mut secrets = self.read_secrets(file)?.into_iter();
         let found = secrets.find(|(of, _)| of == name).map(|(_, secret)| secret);
         found.ok_or_else(|| HomeError::Damaged(self.dir.join("keys").join(file)))
     }
 
-    /// Reads all secrets of a key file, by name.
+    /// Reads all secrets of a key file, with their names.
     ///
     /// # Errors
-    /// When the file is missing, damaged, or readable by others.
+    /// Fails if the file is missing, damaged or readable by other users.
     pub fn read_secrets(&self, file: &str) -> Result<Vec<(String, [u8; 32])>, HomeError> {
         let text = self.read_key_file(file)?;
         let secret = |line: &str| {
@@ -233,10 +235,10 @@ impl Home {
         read_private(&path)
     }
 
-    /// Tells where the daemon listens, and makes a fresh token for whoever may talk to it.
+    /// Publishes the daemon's address in `api.json`, and writes and returns a new bearer token.
     ///
     /// # Errors
-    /// When the files cannot be written.
+    /// Fails if the files cannot be written.
     pub fn announce_api(&self, address: SocketAddr) -> Result<String, HomeError> {
         let token = fresh_token()?;
         self.replace("api.token", token.as_bytes())?;
@@ -246,10 +248,10 @@ impl Home {
         Ok(token)
     }
 
-    /// Where the running daemon listens, and the token to talk to it.
+    /// Reads the running daemon's address and bearer token.
     ///
     /// # Errors
-    /// When no daemon has announced itself.
+    /// Fails if no daemon has published its address.
     pub fn find_api(&self) -> Result<(ApiFile, String), HomeError> {
         let path = self.dir.join("api.json");
         let json = fs::read(&path).map_err(|_| HomeError::NotRunning(self.dir.clone()))?;
@@ -257,23 +259,23 @@ impl Home {
         Ok((file, read_private(&self.dir.join("api.token"))?))
     }
 
-    /// Takes back what [`Home::announce_api`] told.
+    /// Removes the address published by [`Home::announce_api`].
     pub fn withdraw_api(&self) {
-        // Best effort: a file left behind names a process that no longer answers.
+        // Best effort: a stale file only points to a daemon that no longer responds.
         drop(fs::remove_file(self.dir.join("api.json")));
     }
 
-    /// Writes a file below the directory, for its owner alone, in the place of one that is there.
+    /// Atomically writes an owner-only file in the directory, replacing any existing one.
     ///
     /// # Errors
-    /// When it cannot be written; what was there stays.
+    /// Fails if the file cannot be written; the old file is then unchanged.
     pub fn replace(&self, name: &str, bytes: &[u8]) -> Result<(), HomeError> {
         replace_private(&self.dir.join(name), bytes)
     }
 }
 
-/// Whether there is such a file or directory. That this user may not look, or that a link leads to a disk that is not
-/// mounted, is no proof that there is none.
+/// Returns whether `path` exists. A permission error or a dangling symbolic link (an unmounted
+/// disk) is an error, not `false`.
 fn is_there(path: &Path) -> Result<bool, HomeError> {
     match fs::metadata(path) {
         Ok(_) => Ok(true),
@@ -287,10 +289,10 @@ fn is_there(path: &Path) -> Result<bool, HomeError> {
     }
 }
 
-/// Writes a file for its owner alone, in the place of one that is there.
+/// Atomically writes an owner-only file, replacing any existing one.
 ///
 /// # Errors
-/// When it cannot be written; what was there stays.
+/// Fails if the file cannot be written; the old file is then unchanged.
 pub fn replace_private(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
     let mut fresh = path.as_os_str().to_owned();
     fresh.push(".new");
@@ -301,7 +303,7 @@ pub fn replace_private(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
     let written = write_new(&fresh, bytes, 0o600)
         .and_then(|()| fs::rename(&fresh, path).map_err(HomeError::io(path)));
     if let Err(error) = written {
-        // What is private stays nowhere else; why it failed is what matters.
+        // Do not leave secrets in the temporary file. Report the original error, not the cleanup's.
         drop(fs::remove_file(&fresh));
         return Err(error);
     }
@@ -311,13 +313,13 @@ pub fn replace_private(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
 /// Reads a genesis file.
 ///
 /// # Errors
-/// When it cannot be read or is none.
+/// Fails if the file is unreadable or invalid.
 pub fn read_genesis(path: &Path) -> Result<Network, HomeError> {
     let bytes = fs::read(path).map_err(HomeError::io(path))?;
     Network::decode(&bytes).map_err(|error| HomeError::Genesis { path: path.to_owned(), error })
 }
 
-/// 32 fresh random bytes, as text.
+/// Returns a new token of 32 random bytes, hex-encoded.
 pub(crate) fn fresh_token() -> Result<String, HomeError> {
     let mut bytes = [0; 32];
     fill(&mut bytes).map_err(|error| HomeError::Io {
@@ -327,7 +329,7 @@ pub(crate) fn fresh_token() -> Result<String, HomeError> {
     Ok(hundi_ledger::id::Hash(bytes).to_string())
 }
 
-/// Writes a new file durably: its bytes and its name survive a power cut.
+/// Creates a file, and fsyncs both it and its directory.
 fn write_new(path: &Path, bytes: &[u8], mode: u32) -> Result<(), HomeError> {
     let mut file = OpenOptions::new()
         .write(true)
@@ -339,7 +341,7 @@ fn write_new(path: &Path, bytes: &[u8], mode: u32) -> Result<(), HomeError> {
     sync_parent(path)
 }
 
-/// Makes the names in the directory of a file durable.
+/// Fsyncs the directory that contains `path`.
 fn sync_parent(path: &Path) -> Result<(), HomeError> {
     match path.parent() {
         Some(parent) => {
@@ -352,10 +354,10 @@ fn sync_parent(path: &Path) -> Result<(), HomeError> {
     }
 }
 
-/// Reads a file with a secret.
+/// Reads a text file that contains a secret.
 ///
 /// # Errors
-/// When it cannot be read, or others can read it as well.
+/// Fails if the file is unreadable, or other users can access it.
 pub fn read_private(path: &Path) -> Result<String, HomeError> {
     check_mode(path, 0o600)?;
     let text = pasted::text_of(&fs::read(path).map_err(HomeError::io(path))?);
@@ -371,7 +373,7 @@ fn lines(secrets: &[(&str, [u8; 32])]) -> String {
 
 fn check_mode(path: &Path, want: u32) -> Result<(), HomeError> {
     let mode = fs::metadata(path).map_err(HomeError::io(path))?.permissions().mode() & 0o777;
-    // What systemd lends has an access list for the service alone, which shows as a bit of the group.
+    // A systemd credential has an ACL for the service, which shows up as the group read bit.
     let refused = if is_lent(path) { 0o037 } else { 0o077 };
     if mode & refused != 0 {
         return Err(HomeError::Permissions { path: path.to_owned(), mode, want });
@@ -379,7 +381,7 @@ fn check_mode(path: &Path, want: u32) -> Result<(), HomeError> {
     Ok(())
 }
 
-/// Whether systemd lends this file to the service that we are (`LoadCredential=`).
+/// Returns whether systemd supplied this file to the service through `LoadCredential=`.
 fn is_lent(path: &Path) -> bool {
     let lent = std::env::var_os("CREDENTIALS_DIRECTORY").filter(|dir| !dir.is_empty());
     lent.is_some_and(|dir| path.parent() == Some(Path::new(&dir)))
@@ -415,7 +417,7 @@ mod tests {
         assert!(matches!(Home::open(&link), Err(HomeError::Dangling(place)) if place == link));
         fs::write(&file, "").unwrap();
         assert!(matches!(Home::open(&file), Err(HomeError::NotInitialised(_))));
-        // What cannot be put in its place is nowhere.
+        // A failed replacement leaves no temporary file.
         let folder = dir.path().join("folder");
         fs::create_dir(&folder).unwrap();
         assert!(replace_private(&folder, b"names").is_err());

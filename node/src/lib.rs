@@ -29,10 +29,10 @@ pub mod telemetry;
 pub mod village;
 pub mod websocket;
 
-/// The engine, for whoever drives a node as part of something larger: the gateway.
+/// The protocol engine, re-exported for programs that embed a node, such as the gateway.
 pub use hundi_engine as engine;
-/// How people write and read money and time.
+/// Re-export of the path parameter parser used by the wallet routes.
 pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};
-/// The QR code series and the file container, likewise.
+/// Re-exports of the multi-part QR code format and the export file container.
 pub use hundi_transports::{code, container};

@@ -12,7 +12,7 @@ use hundi_node::serve::open_files;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // A store may have more segments than a process may open at first.
+    // Raise the open-file limit: a store may have more segment files than the default allows.
     open_files();
     match parse_grouped::<Args>(cli::GROUPS) {
         Ok(args) => finish("hundi", args.json, cli::execute(args)),

@@ -6,10 +6,11 @@ use std::fs::create_dir_all;
 use std::io;
 use std::path::Path;
 
-/// Writes a manual page for the program and each of its commands, and completions for three shells, into a folder.
+/// Writes man pages for the program and its subcommands, and Bash, Zsh and Fish completions, into
+/// `dir`.
 ///
 /// # Errors
-/// When that cannot be written.
+/// Fails if the files cannot be written.
 pub fn write<A: CommandFactory>(dir: &Path) -> io::Result<()> {
     create_dir_all(dir)?;
     let mut command = A::command();

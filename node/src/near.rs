@@ -31,20 +31,22 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use vouchers::{Banks, VoucherStore};
 
-/// Pages that are connected at once: some more than the node serves, which says who goes for a newcomer.
+/// Maximum number of connected browser wallets. Slightly above the engine's link limit, so that the
+/// engine chooses which peer to evict for a new one.
 pub const SOCKETS_MAX: usize = 320;
-/// Messages on a page's link.
+/// Message size limits for a browser wallet's mesh link.
 const LINK: Limits =
     Limits { incoming_bytes_max: SOCKET_BYTES_MAX, outgoing_bytes_max: SOCKET_BYTES_MAX };
-/// Messages of a visit. The longest answer is a full set of voucher codes.
+/// Message size limits for group and voucher relay sessions. The largest response is a full set of
+/// voucher codes.
 const VISIT: Limits = Limits { incoming_bytes_max: MESSAGE_BYTES_MAX, outgoing_bytes_max: 1 << 20 };
-/// Pages that are at the board at once, and for how long each one.
+/// Maximum number of concurrent group and voucher relay sessions, and the timeout of each.
 const VISITS: (usize, Duration) = (64, Duration::from_secs(30));
-/// For whoever types the address of a box into a browser.
+/// Text shown when the hub's address is opened in a browser.
 const GREETING: &str =
     "This is a hundi box, and it works. Scan the second code on its paper with your wallet.\n";
 
-/// Where pages come in.
+/// Accepts WebSocket links from browser wallets, up to a connection limit.
 #[derive(Clone, Debug)]
 pub struct PhoneListener {
     daemon: Daemon,
@@ -53,18 +55,20 @@ pub struct PhoneListener {
 }
 
 impl PhoneListener {
-    /// One to that daemon, whose engine holds so large a crowd.
+    /// Creates a listener for `daemon` that allows `crowd` connections in addition to
+    /// [`SOCKETS_MAX`].
     pub fn new(daemon: Daemon, crowd: usize) -> Self {
         let all = SOCKETS_MAX + crowd;
         Self { daemon, places: Arc::new(Semaphore::new(all)), all }
     }
 
-    /// How many pages are connected.
+    /// Returns the number of connected wallets.
     pub fn connected(&self) -> usize {
         self.all - self.places.available_permits()
     }
 
-    /// Carries the link of a page, if there is room. What is said on it proves itself, whatever site has opened it.
+    /// Upgrades the request to a mesh link, or returns `None` if no connection slot is free. The
+    /// `Origin` header is not checked, because the link's messages are self-authenticating.
     pub fn carry(&self, upgrade: WebSocketUpgrade) -> Option<Response> {
         let place = (Arc::clone(&self.places).try_acquire_owned().ok()?, serve::socket_place()?);
         let sockets = self.daemon.sockets().clone();
@@ -77,7 +81,8 @@ impl PhoneListener {
     }
 }
 
-/// The binary messages of a socket; it ends with anything else that says something.
+/// Adapts a WebSocket to a stream and sink of binary messages. The stream ends at any message other
+/// than binary, ping or pong.
 fn frames(socket: &mut WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send {
     let frames = socket.take_while(|message| {
         ready(matches!(message, Ok(Message::Binary(_) | Message::Ping(_) | Message::Pong(_))))
@@ -93,7 +98,7 @@ fn frames(socket: &mut WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>>
     )
 }
 
-/// Answers one page's questions at the board. It ends with the first that is none, or that the disk does not take.
+/// Serves one wallet's group relay requests, until one is malformed or a disk write fails.
 async fn visit(socket: &mut WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
     let mut frames = frames(socket);
     loop {
@@ -111,7 +116,7 @@ async fn visit(socket: &mut WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
     }
 }
 
-/// Answers a page's one question at the shelf for vouchers.
+/// Serves a wallet's single voucher sync request.
 async fn hand_over(
     socket: &mut WebSocket,
     shelf: Arc<Mutex<VoucherStore>>,
@@ -126,7 +131,8 @@ async fn hand_over(
     frames.send(serde_json::to_vec(&codes.await.ok()?).ok()?).await.ok()
 }
 
-/// Lets a page in for a visit, if there is a place.
+/// Upgrades the request and runs a relay session with a timeout. Responds with 503 if no slot is
+/// free.
 fn admit(
     places: &Arc<Semaphore>,
     upgrade: WebSocketUpgrade,
@@ -143,11 +149,12 @@ fn admit(
     })
 }
 
-/// Answers pages as a box: those on the local network, or `anybody`. The parcels of their groups are kept in the folder `groups`, and
-/// vouchers in one beside it.
+/// Serves browser wallets as a village hub (box). Accepts only local network clients, unless
+/// `anybody` is set. Group messages are stored in the directory `groups`, and vouchers in a sibling
+/// directory.
 ///
 /// # Errors
-/// As [`serve::serve`].
+/// As for [`serve::serve`].
 pub async fn serve(
     listener: TcpListener,
     daemon: Daemon,
@@ -172,7 +179,8 @@ pub async fn serve(
     serve::serve_only(listener, routes.with_state(PhoneListener::new(daemon, 0)), admits).await
 }
 
-/// The addresses at which phones may find a box that listens at `near`, by where its node `listens`.
+/// Returns the IP addresses at which phones can reach a hub bound to `near`. For a wildcard
+/// address, these are the local IPv4 addresses in `listens`.
 pub fn hosts(near: SocketAddr, listens: &[SocketAddr]) -> Vec<IpAddr> {
     if !near.ip().is_unspecified() {
         return vec![near.ip()];
@@ -181,10 +189,11 @@ pub fn hosts(near: SocketAddr, listens: &[SocketAddr]) -> Vec<IpAddr> {
     own.filter(|it| it.is_ipv4() && !it.is_loopback() && is_near(*it)).collect()
 }
 
-/// Parses where a box listens: an address, with a port only where something passes the usual one on to it.
+/// Parses a hub's listen address. The port is optional, and needed only if the standard port is
+/// forwarded to another.
 ///
 /// # Errors
-/// What is wrong, in words.
+/// Returns a message for the user if `text` is not an IP or socket address.
 pub fn parse_near(text: &str) -> Result<SocketAddr, String> {
     let alone = |_| text.parse().map(|address| SocketAddr::new(address, PORT));
     let wrong =

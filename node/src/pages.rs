@@ -3,7 +3,7 @@
 use include_dir::{Dir, include_dir};
 use std::collections::BTreeMap;
 
-/// The wallet of every device: whoever makes a page for phones begins with its files.
+/// The wallet page's files. Every device serves them, and other phone pages build on them.
 pub static WALLET: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/page"));
 
 /// The screens for groups, served below `groups/`.
@@ -14,20 +14,20 @@ pub fn wallet_file(name: &str) -> Option<&'static [u8]> {
     name.strip_prefix("groups/").map_or_else(|| WALLET.file(name), |name| GROUPS.file(name))
 }
 
-/// The files of one page.
+/// The embedded files of one web page.
 #[derive(Debug)]
 pub struct Page(pub Dir<'static>);
 
-/// The texts of one language, by their names.
+/// Translated strings of one language, by key.
 pub type Words = BTreeMap<String, String>;
 
 impl Page {
-    /// What is in a file.
+    /// Returns the contents of the file `name`.
     pub fn file(&'static self, name: &str) -> Option<&'static [u8]> {
         self.0.get_file(name).map(|file| file.contents())
     }
 
-    /// All files, with their names.
+    /// Returns all files, by path.
     pub fn files(&'static self) -> BTreeMap<&'static str, &'static [u8]> {
         let (mut folders, mut files) = (vec![&self.0], BTreeMap::new());
         while let Some(folder) = folders.pop() {
@@ -38,7 +38,7 @@ impl Page {
         files
     }
 
-    /// Its texts in each language that it has, English first.
+    /// Returns the page's translated strings for each language tag, English first.
     pub fn languages(&'static self) -> Vec<(&'static str, Words)> {
         let language = |(name, bytes): (&'static str, &[u8])| {
             let tag = name.strip_prefix("words/")?.strip_suffix(".json")?;
@@ -50,7 +50,7 @@ impl Page {
     }
 }
 
-/// What a file is to a browser.
+/// Returns the MIME type for a file name.
 pub fn kind(name: &str) -> &'static str {
     match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
         "html" => "text/html; charset=utf-8",

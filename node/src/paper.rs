@@ -2,7 +2,8 @@
 
 use crate::pages::{WALLET, Words};
 
-/// A page with HTML in the place of each mark. Only marks of the page itself are filled in, and not what a name says.
+/// Replaces each placeholder in `page` with its HTML. Uses a single pass, so placeholders inside
+/// substituted values are not expanded.
 pub fn fill(page: &str, marks: &[(&str, String)]) -> String {
     let filled = |piece: &str| {
         let found = marks.iter().find_map(|(mark, html)| Some((piece.strip_suffix(mark)?, html)));
@@ -11,7 +12,8 @@ pub fn fill(page: &str, marks: &[(&str, String)]) -> String {
     page.split_inclusive('}').map(filled).collect()
 }
 
-/// Texts of the wallet as HTML: an element for each language, with one for each text in it.
+/// Renders the wallet strings `names` in every language: an `outer` element per language,
+/// containing an `inner` element per string.
 pub fn in_all_languages(outer: &str, inner: &str, names: &[&str]) -> String {
     let language = |(tag, words): (&str, Words)| {
         let texts = names.iter().filter_map(|name| words.get(*name));
@@ -22,7 +24,7 @@ pub fn in_all_languages(outer: &str, inner: &str, names: &[&str]) -> String {
     WALLET.languages().into_iter().map(language).collect()
 }
 
-/// A text as HTML.
+/// Escapes text for HTML.
 pub fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

@@ -7,19 +7,21 @@ use qrcode::{EcLevel, QrCode};
 use std::io::IsTerminal;
 use std::path::Path;
 
-/// By number: what a terminal calls white is often grey.
+/// Uses 256-colour indexes, because a terminal's named white is often grey.
 const BLACK_ON_WHITE: &str = "\u{1b}[38;5;16;48;5;231m";
 const PLAIN: &str = "\u{1b}[0m";
 /// The assumed width of output that is piped or redirected.
 const COLUMNS: usize = 80;
-/// The standard quiet zone around a code, in modules, and the least that it is narrowed to.
+/// Width of the standard quiet zone around a code, in modules. Narrow terminals reduce it down to
+/// `MARGIN_MIN`.
 const MARGIN: usize = 4;
 const MARGIN_MIN: usize = 2;
 
-/// A code of two modules to a character, dark on light whatever the terminal's colours.
+/// Renders a QR code as text, two modules per character, inverted for a terminal with a dark
+/// background.
 ///
 /// # Errors
-/// When the text is longer than any code.
+/// Fails if `text` is too long for a QR code.
 pub fn for_terminal(text: &str) -> Result<String, QrError> {
     let code = QrCode::with_error_correction_level(text, EcLevel::L)?;
     let mut picture = code.render::<unicode::Dense1x2>();
@@ -27,11 +29,11 @@ pub fn for_terminal(text: &str) -> Result<String, QrError> {
     Ok(picture.build())
 }
 
-/// A code for whoever looks at this program: dark on light whatever the terminal's colours. One that is wider than the
-/// terminal is a picture in `dir`, and what is returned says where.
+/// Renders a QR code for standard output, in black on white if that is a terminal. If the code is
+/// too wide, saves it as an SVG file in `dir` and returns a message with the path.
 ///
 /// # Errors
-/// As [`for_terminal`].
+/// As for [`for_terminal`].
 pub fn for_reader(text: &str, dir: &Path) -> Result<String, QrError> {
     let is_terminal = std::io::stdout().is_terminal();
     let measured = terminal_size::terminal_size()
@@ -69,14 +71,14 @@ fn in_columns(
     })
 }
 
-/// A code as an SVG picture.
+/// Renders a QR code as an SVG element.
 ///
 /// # Errors
-/// As [`for_terminal`].
+/// As for [`for_terminal`].
 pub fn for_paper(text: &str) -> Result<String, QrError> {
     let code = QrCode::with_error_correction_level(text, EcLevel::M)?;
     let picture = code.render::<svg::Color<'_>>().min_dimensions(300, 300).build();
-    // Only the element: it stands in a page.
+    // Strip the XML declaration, because the SVG is embedded in HTML.
     Ok(picture.split_once("?>").map_or(picture.clone(), |(_, svg)| svg.to_owned()))
 }
 

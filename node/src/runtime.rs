@@ -10,7 +10,7 @@ pub const BLOCKING_THREADS_MAX: usize = 24;
 /// Starts a multi-threaded runtime with a bounded blocking pool.
 ///
 /// # Errors
-/// When the system refuses a thread or a file descriptor.
+/// Fails if the system cannot provide a thread or a file descriptor.
 pub fn start() -> std::io::Result<Runtime> {
     Builder::new_multi_thread().max_blocking_threads(BLOCKING_THREADS_MAX).enable_all().build()
 }

@@ -15,18 +15,20 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
-/// After so long without a whole request, or while an answer is not read, a connection is closed: whoever comes back
-/// makes another one.
+/// A connection is closed after this long without complete request headers, or with an unread
+/// response.
 const IDLE: Duration = Duration::from_secs(75);
-/// What is left alone after an accept that failed, as when no file can be opened.
+/// Delay after a failed `accept`, such as when file descriptors run out.
 const PAUSE: Duration = Duration::from_millis(200);
-/// Files that a node opens at most. Links, segments of the store and databases have some hundreds.
+/// Ceiling for raising the open-file limit. Links, store segments and databases use a few hundred
+/// files.
 const FILES_MAX: u64 = 65_536;
-/// Of those, one of so many is for a listener's connections.
+/// A listener's connection limit is the open-file limit divided by this.
 const CONNECTIONS_PART: u64 = 4;
 
-/// Lets this process open as many files as the system allows it, up to what it can use. A service begins with 1,024, which
-/// is less than a node's connections and segments. Returns how many they are.
+/// Raises the process's open-file limit as far as the system allows, up to 65,536, and returns the
+/// resulting limit. A service's default of 1,024 is too low for a node's connections and store
+/// segments.
 pub fn open_files() -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = maximum.unwrap_or(FILES_MAX).min(FILES_MAX);
@@ -38,12 +40,12 @@ pub fn open_files() -> u64 {
     raised.map_or(held, |()| wanted)
 }
 
-/// How many WebSockets this process holds, of all kinds together: five eighths of its files.
+/// Returns the process-wide WebSocket limit: five eighths of the open-file limit.
 pub fn sockets_max() -> usize {
     usize::try_from(open_files() / 8 * 5).unwrap_or(usize::MAX)
 }
 
-/// The place of one of them, if there is any left.
+/// Acquires one of the process-wide WebSocket slots, or returns `None` if all are taken.
 pub fn socket_place() -> Option<SemaphorePermit<'static>> {
     static PLACES: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(sockets_max()));
     let place = PLACES.try_acquire().ok();
@@ -51,13 +53,13 @@ pub fn socket_place() -> Option<SemaphorePermit<'static>> {
     place
 }
 
-/// How often [`socket_place`] has found none left.
+/// Number of times that [`socket_place`] found no free slot.
 pub(crate) static SOCKETS_REFUSED: AtomicU64 = AtomicU64::new(0);
 
-/// Serves until `end` completes, and then until whoever was inside has an answer.
+/// Serves until `end` completes, then waits for in-flight requests to finish.
 ///
 /// # Errors
-/// None today: an accept that fails is tried again.
+/// Currently never fails: a failed `accept` is retried.
 pub async fn serve(
     listener: TcpListener,
     router: Router,
@@ -66,10 +68,10 @@ pub async fn serve(
     serve_within(listener, router, end, IDLE, |_| true).await
 }
 
-/// Serves those for good whom it `admits` by their address, and hangs up on the others.
+/// Serves forever, closing connections from IP addresses that `admits` rejects.
 ///
 /// # Errors
-/// As [`serve`].
+/// As for [`serve`].
 pub async fn serve_only(
     listener: TcpListener,
     router: Router,
@@ -95,7 +97,7 @@ async fn serve_within(
     let mut end = pin!(end);
     loop {
         let next = async {
-            // It is never closed.
+            // Acquiring cannot fail: the semaphore is never closed.
             let place = Arc::clone(&places).acquire_owned().await;
             (place, listener.accept().await)
         };
@@ -112,16 +114,16 @@ async fn serve_within(
                 continue;
             }
         };
-        // Answers are small, and somebody waits for each.
+        // Disable Nagle's algorithm: responses are small and latency matters.
         let _slower = stream.set_nodelay(true);
-        // The system says so when nobody takes what was written.
+        // Have the kernel drop the connection if the client stops reading.
         let _longer = set_tcp_user_timeout(&stream, unread_ms);
         let service = TowerToHyperService::new(router.clone());
         let connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
         let mut stop = stopping.subscribe();
         tokio::spawn(async move {
             let (_place, mut connection) = (place, pin!(connection));
-            // An error means that the client has broken off.
+            // An error only means that the client disconnected.
             tokio::select! {
                 _ = connection.as_mut() => return,
                 _ = stop.changed() => connection.as_mut().graceful_shutdown(),
@@ -153,7 +155,7 @@ mod tests {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         let mut said = String::new();
-        // It is kept for the next request, and ends when none comes.
+        // The connection is kept alive for another request, and closes at the idle timeout.
         stream.read_to_string(&mut said).await.unwrap();
         assert!(said.ends_with("chai"), "{said}");
     }
@@ -164,7 +166,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let asked = Arc::new(Notify::new());
         let answering = Arc::clone(&asked);
-        // More than fits between the two.
+        // A response larger than the socket buffers.
         let answer = || async move {
             answering.notify_one();
             vec![0; 64 << 20]
@@ -175,7 +177,7 @@ mod tests {
             tokio::spawn(serve_within(listener, router, end, Duration::from_secs(1), |_| true));
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
-        // It ends when nobody is inside any more.
+        // The server returns only after its last connection has closed.
         served.await.unwrap().unwrap();
         drop(stream);
     }

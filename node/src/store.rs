@@ -42,27 +42,28 @@ use codec::{
 use index::{Draft, IndexError, Item, Meta};
 use segment::Segment;
 
-/// How often one read may find that compaction has just moved what it wants. Each time a whole segment was rewritten,
-/// so twice is rare; an index that names a segment that is not there ends here.
+/// Maximum attempts of one read that races with compaction. Each retry means that a whole segment
+/// was rewritten, so even two are rare. The limit also ends the loop if the index refers to a
+/// missing segment.
 const MOVES_MAX: u32 = 16;
 
 /// One change to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
-    /// Sets the value of a key, whatever it was before.
+    /// Sets a key's value, replacing any previous one.
     Put {
-        /// Whose it is, at most [`SUBJECT_BYTES_MAX`] bytes.
+        /// The key's namespace, at most [`SUBJECT_BYTES_MAX`] bytes.
         subject: Vec<u8>,
-        /// Which of the subject's, at most [`KEY_BYTES_MAX`] bytes.
+        /// The key within the subject, at most [`KEY_BYTES_MAX`] bytes.
         key: Vec<u8>,
-        /// What to keep, at most [`VALUE_BYTES_MAX`] bytes.
+        /// The value, at most [`VALUE_BYTES_MAX`] bytes.
         value: Vec<u8>,
     },
-    /// Removes a key; nothing happens if it is not there.
+    /// Removes a key, if it exists.
     Delete {
-        /// Whose it is.
+        /// The key's namespace.
         subject: Vec<u8>,
-        /// Which of the subject's.
+        /// The key within the subject.
         key: Vec<u8>,
     },
 }
@@ -76,40 +77,43 @@ impl Write {
     }
 }
 
-/// Keys of one subject and their values.
+/// The key-value pairs of one subject.
 pub type Values = Vec<(Vec<u8>, Vec<u8>)>;
 
-/// A point that a batch has reached on its way to being acknowledged.
+/// A stage in committing a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// Nothing of it is on disk yet.
+    /// Nothing has been written yet.
     Begun,
-    /// Its segment frame is durable.
+    /// The batch's frame is durable in its segment.
     SegmentDurable,
-    /// sled has the index, but the barrier has not been passed.
+    /// The index update has been applied to sled, but not yet fsynced.
     IndexWritten,
-    /// Everything is durable; the call is about to return.
+    /// The batch is fully durable, and the commit is about to return.
     Durable,
 }
 
-/// Called on the committing thread with the batch's sequence number, compaction's own batches included. It may block.
+/// Callback run on the committing thread at each [`Phase`], with the batch's sequence number. It
+/// also sees compaction batches, and may block.
 pub type Observer = Arc<dyn Fn(u64, Phase) + Send + Sync>;
 
-/// How a store is opened.
+/// Options for opening a store.
 #[derive(Clone)]
 pub struct StoreOptions {
-    /// sled's cache, bytes (default 16 MiB).
+    /// Size of sled's cache, in bytes (default 16 MiB).
     pub cache_bytes: u64,
-    /// A segment that would grow beyond this is closed and a new one begun, bytes (default 64 MiB).
+    /// Segment size, in bytes, beyond which a new segment is started (default 64 MiB).
     pub segment_bytes: u64,
-    /// [`Barrier::Off`] loses data at a power cut; for tests only.
+    /// Whether writes are fsynced. [`Barrier::Off`] loses data on power loss and is for tests only.
     pub barrier: Barrier,
-    /// Read what can be read of a damaged store. Writes nothing, answers [`CommitError::Salvage`] to every commit, and
-    /// may show an older value where a newer one was lost: copy what is found into a new store, trust nothing else.
+    /// Opens a damaged store read-only to recover what is readable. Every commit fails with
+    /// [`CommitError::Salvage`], and an older value may appear where a newer one was lost. Use it
+    /// only to copy data into a new store.
     pub salvage: bool,
-    /// A closed segment with less than this share in use is rewritten by [`Store::compact`], percent (default 50).
+    /// [`Store::compact`] rewrites a closed segment with less than this percentage of live data
+    /// (default 50).
     pub used_percent_min: u8,
-    /// Told how far each batch has come: for power-cut rigs and timing.
+    /// Commit progress callback, for power-loss tests and benchmarks.
     pub observer: Option<Observer>,
 }
 
@@ -138,20 +142,21 @@ impl fmt::Debug for StoreOptions {
     }
 }
 
-/// Sizes of a store.
+/// Size statistics of a store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StoreStats {
-    /// Keys that have a value.
+    /// Number of keys that have a value.
     pub items: u64,
-    /// Segment files.
+    /// Number of segment files.
     pub segments: u64,
-    /// Bytes of all segment files.
+    /// Total size of the segment files, in bytes.
     pub segment_bytes: u64,
-    /// Bytes of them that are in use: values, and deletes that still keep an older value down.
+    /// Live bytes in the segments: values, and tombstones that still hide an older value.
     pub used_bytes: u64,
-    /// Bytes of sled's files.
+    /// Size of sled's files, in bytes.
     pub index_bytes: u64,
-    /// Sequence number that the next batch gets: batches ever written, compaction's included.
+    /// Sequence number of the next batch, which is the number of batches ever written, including by
+    /// compaction.
     pub next_sequence: u64,
 }
 
@@ -163,33 +168,37 @@ pub struct Store {
     index: DurableSled,
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
     writer: Mutex<Writer>,
-    /// Held for as long as the store is open; the lock goes with the handle.
+    /// Lock file, held while the store is open and released on drop.
     _lock: File,
 }
 
-/// What only the one that writes may touch.
+/// Mutable state guarded by the write lock.
 struct Writer {
     head: Arc<Segment>,
     meta: Meta,
-    /// Bytes in use per segment.
+    /// Live bytes per segment.
     used: BTreeMap<u64, u64>,
-    /// Bytes of deletes among them.
+    /// Live bytes that are tombstones, over all segments.
     delete_bytes: u64,
     poisoned: bool,
     compaction: compact::Progress,
 }
 
 impl Store {
-    /// Opens or creates the store in `dir` (mode 0700, locked for one process). Brings the index up to date or
-    /// rebuilds it if it is missing, damaged or behind; removes a batch at the very end that was never acknowledged.
+    /// Opens or creates the store in `dir` (mode 0700, locked to one process). Updates or rebuilds
+    /// an index that is missing, damaged or stale, and truncates a final batch that was never
+    /// acknowledged.
     pub fn open(dir: &Path, options: StoreOptions) -> Result<(Store, OpenReport), OpenError> {
         open::open(dir, options)
     }
 
-    /// Writes a batch whole or not at all, in order, and returns when it is durable: after any crash from then on
-    /// all of it is there; before, all or nothing. A read beside it may see it a moment earlier. Any failure but
-    /// [`CommitError::Limit`], [`CommitError::Salvage`] and [`CommitError::Read`] poisons the store: it is then
-    /// unknown until the store is opened again whether the batch was written.
+    /// Writes a batch atomically and in order, and returns once it is durable. A crash before then
+    /// leaves all of the batch or none. Concurrent reads may see it shortly before the call
+    /// returns.
+    ///
+    /// Any failure other than [`CommitError::Limit`], [`CommitError::Salvage`] and
+    /// [`CommitError::Read`] poisons the store: whether the batch was written is then unknown until
+    /// the store is reopened.
     pub fn commit(&self, batch: &[Write]) -> Result<(), CommitError> {
         let mut bytes = FRAME_OPENING_BYTES + FRAME_CLOSING_BYTES;
         for write in batch {
@@ -217,8 +226,8 @@ impl Store {
         })
     }
 
-    /// Durably raises the store's format, so that programs that read only earlier formats refuse it with
-    /// [`OpenError::Format`]. Idempotent; the format never falls.
+    /// Durably raises the store's format version, so that older programs reject it with
+    /// [`OpenError::Format`]. Idempotent; the version never decreases.
     pub fn require_format(&self, format: u16) -> Result<(), CommitError> {
         within("format", format.into(), codec::FORMAT_MAX.into())?;
         let mut writer = self.writer()?;
@@ -228,7 +237,7 @@ impl Store {
         self.begin_segment_in(format, &mut writer).inspect_err(|_| writer.poisoned = true)
     }
 
-    /// The value of a key.
+    /// Returns the value of a key, if it has one.
     pub fn get(&self, subject: &[u8], key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         for _ in 0..MOVES_MAX {
             let page = index::find_page(self.index.db(), subject, key)
@@ -239,7 +248,8 @@ impl Store {
             if item.deleted.is_some() {
                 return Ok(None);
             }
-            // Compaction may have moved the record since the index was asked; then the index says where to.
+            // Compaction may have moved the record since the index lookup; retry to get its new
+            // location.
             let Some(segment) = self.segment(item.segment) else { continue };
             let bytes = segment.read(item.offset, index::item_bytes(subject, item) as usize)?;
             let record = bytes.as_ref().and_then(|bytes| read_item(&segment, subject, item, bytes));
@@ -251,7 +261,7 @@ impl Store {
         Err(ReadError::IndexCorrupt { path: self.index.dir().to_path_buf() })
     }
 
-    /// The keys of a subject that have a value, ascending.
+    /// Returns a subject's live keys in ascending order.
     pub fn keys(&self, subject: &[u8]) -> Result<Vec<Vec<u8>>, ReadError> {
         let mut keys = Vec::new();
         for page in index::pages(self.index.db(), Some(subject)) {
@@ -263,7 +273,7 @@ impl Store {
         Ok(keys)
     }
 
-    /// The subjects that have a key, shorter ones first, then ascending.
+    /// Returns the subjects that have a live key, ordered by length and then by content.
     pub fn subjects(&self) -> impl Iterator<Item = Result<Vec<u8>, ReadError>> + '_ {
         let mut last: Option<Vec<u8>> = None;
         index::pages(self.index.db(), None).filter_map(move |page| {
@@ -281,7 +291,7 @@ impl Store {
         })
     }
 
-    /// Sizes, for a status page.
+    /// Returns size statistics.
     pub fn stats(&self) -> Result<StoreStats, ReadError> {
         let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
@@ -297,7 +307,7 @@ impl Store {
         })
     }
 
-    /// The directory that the store was opened in.
+    /// Returns the store's directory.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
@@ -314,7 +324,7 @@ impl Store {
         }
     }
 
-    /// The right to write, if writing is possible at all.
+    /// Takes the write lock. Fails if the store is poisoned or in salvage mode.
     fn writer(&self) -> Result<MutexGuard<'_, Writer>, CommitError> {
         if self.options.salvage {
             return Err(CommitError::Salvage { dir: self.dir.clone() });
@@ -325,7 +335,8 @@ impl Store {
         }
     }
 
-    /// Appends one frame that `build` fills, and returns when it is durable. The one place where data is written.
+    /// Appends one frame, filled by `build`, and returns once it is durable. All records are
+    /// written through this method.
     fn append(
         &self,
         writer: &mut Writer,
@@ -345,11 +356,12 @@ impl Store {
             return Ok(());
         }
         let sequence = writer.meta.next_sequence;
-        // From here on a failure leaves the disk in an unknown state: nothing may be written after it, because a
-        // later fsync can succeed although the pages of this one were thrown away.
+        // From here on, a failure leaves the disk in an unknown state and poisons the store: a
+        // later fsync could succeed even though the kernel discarded this write's pages.
         writer.poisoned = true;
         if builder.is_empty() {
-            // Only deletes that keep nothing down were dropped from the index.
+            // No frame to write: the only change is the removal of obsolete tombstones from the
+            // index.
             self.write_index(writer, draft, writer.meta, sequence)?;
             writer.poisoned = false;
             return Ok(());
@@ -369,7 +381,7 @@ impl Store {
         Ok(())
     }
 
-    /// Hands a draft to sled, passes the barrier, and takes over the new sums.
+    /// Applies the draft's index changes to sled, fsyncs them and updates the usage counters.
     fn write_index(
         &self,
         writer: &mut Writer,
@@ -393,7 +405,7 @@ impl Store {
         Ok(())
     }
 
-    /// Closes the head and begins a new segment.
+    /// Closes the head segment and starts a new one.
     fn begin_segment(&self, writer: &mut Writer) -> Result<(), CommitError> {
         self.begin_segment_in(writer.head.header.format, writer)
     }
@@ -436,7 +448,8 @@ fn within(what: &'static str, bytes: usize, limit: usize) -> Result<(), CommitEr
     Ok(())
 }
 
-/// The record of an item, if the bytes are the ones that were written for this subject and key.
+/// Decodes an index item's record. Returns `None` unless the checksum, kind, subject and key all
+/// match.
 fn read_item<'a>(
     segment: &Segment,
     subject: &[u8],

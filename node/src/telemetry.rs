@@ -7,31 +7,31 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, Registry, fmt};
 
-/// What is logged when nobody says anything else.
+/// Default log filter.
 const LEVELS: &str = "warn,libp2p_gossipsub=error";
 
-/// How a line of the log is written.
+/// Log output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// For programs: one JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// Which parts log what, spelled as `RUST_LOG` is: `warn,hundi_gateway=info`.
+/// A validated log filter in `RUST_LOG` syntax, such as `warn,hundi_gateway=info`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Levels(String);
 
 impl Levels {
-    /// The filter as it was written.
+    /// Returns the filter's original text.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// Text that spells no levels.
+/// The text is not a valid log filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected log levels such as warn,hundi_gateway=info")]
 pub struct ParseLevelsError;
@@ -49,7 +49,7 @@ pub fn start() {
     start_as(LogFormat::Text, None);
 }
 
-/// Starts logging; later calls do nothing. Without `levels` those of `RUST_LOG` hold.
+/// Starts logging; later calls do nothing. If `levels` is `None`, `RUST_LOG` applies.
 pub fn start_as(format: LogFormat, levels: Option<&Levels>) {
     let subscriber =
         fmt().with_env_filter(filter(levels)).with_writer(std::io::stderr).with_ansi(has_colours());
@@ -60,7 +60,8 @@ pub fn start_as(format: LogFormat, levels: Option<&Levels>) {
     });
 }
 
-/// As [`start_as`], and `other` hears of everything that it wants, whatever is logged.
+/// Like [`start_as`], with an additional tracing layer, `other`, to which the log filter does not
+/// apply.
 pub fn start_beside(
     other: impl Layer<Registry> + Send + Sync,
     format: LogFormat,
@@ -76,7 +77,8 @@ pub fn start_beside(
     });
 }
 
-/// A file has no colours, and whoever says so wants none (<https://no-color.org>).
+/// Returns whether to use colour: standard error is a terminal and `NO_COLOR` is unset or empty
+/// (<https://no-color.org>).
 fn has_colours() -> bool {
     let unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     std::io::stderr().is_terminal() && !unwanted

@@ -1,32 +1,33 @@
-//! Village names. Nodes with the same name share their records by radio, whichever bank they belong
-//! to, so two spellings that people read alike must give the same id.
+//! Village names. Nodes with the same name replicate each other's records by radio, whichever bank
+//! they belong to, so equivalent spellings must map to the same ID.
 
 use std::fmt;
 use std::str::FromStr;
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization;
 
-/// Characters of the longest name.
+/// Maximum length of a name, in characters.
 const CHARS_MAX: usize = 64;
 
 /// A village's name, as it was typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VillageName(String);
 
-/// The text cannot name a village.
+/// The text is not a valid village name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("a village's name is one line of at most {CHARS_MAX} characters, with a letter or digit")]
 #[non_exhaustive]
 pub struct VillageNameError;
 
 impl VillageName {
-    /// The name in Unicode NFKC and lower case, without joiners, spaces, commas and full stops.
+    /// Returns the name in Unicode NFKC and lower case, without joiners, spaces, commas and full
+    /// stops.
     pub fn canonical(&self) -> String {
         let is_ignored = |it| matches!(it, '\u{200c}' | '\u{200d}' | ' ' | ',' | '.');
         self.0.replace(is_ignored, "").nfkc().flat_map(char::to_lowercase).collect()
     }
 
-    /// The id that nodes exchange.
+    /// Returns the village ID that nodes exchange: a hash of the canonical name.
     pub fn id(&self) -> [u8; 8] {
         let hash = blake3::derive_key("hundi v1 village", self.canonical().as_bytes());
         std::array::from_fn(|at| hash[at])
@@ -36,7 +37,7 @@ impl VillageName {
 impl FromStr for VillageName {
     type Err = VillageNameError;
 
-    /// Collapses white space, and drops the invisible marks that pasted text brings along.
+    /// Collapses white space, and removes invisible characters that often come with pasted text.
     fn from_str(text: &str) -> Result<Self, VillageNameError> {
         let is_mark = |it| {
             matches!(it, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}')
@@ -69,7 +70,7 @@ mod tests {
         for text in ["rampur khurd", " RAMPUR\u{a0} Khurd\r\n", "\u{feff}\u{200e}Rampur Khurd"] {
             assert_eq!(id(text), id("Rampur Khurd"), "{text:?}");
         }
-        // One letter with a nukta, or two; with a joiner, or without.
+        // Devanagari: precomposed or combining nukta, and with or without a zero-width joiner.
         assert_eq!(id("\u{95b}ीरकपुर"), id("ज\u{93c}ीरकपुर"));
         assert_eq!(id("बस्\u{200d}ती"), id("बस्ती"));
         assert_eq!(id("Rampur,Sitapur."), id("Ram pur Sitapur"));

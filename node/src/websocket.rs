@@ -7,21 +7,22 @@ use futures::future::BoxFuture;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Read at a time. Most clients say little, and each has its own buffer.
+/// Maximum read buffer size, in bytes. Kept small, because each client has its own and most send
+/// little.
 const READ_BYTES_MAX: usize = 2048;
 /// Unflushed messages share one system call up to this size.
 const BATCH_BYTES_MAX: usize = 8192;
-/// Room in the write buffer beside one message, for frame headers and pongs.
+/// Extra write buffer space beyond one message, in bytes, for frame headers and pongs.
 const CONTROL_BYTES: usize = 4096;
-/// How long a client gets to take a Close frame.
+/// Timeout for sending the Close frame.
 pub const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The largest messages of a route.
+/// Message size limits of a WebSocket route.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// From the client.
+    /// Maximum size of a message from the client, in bytes.
     pub incoming_bytes_max: usize,
-    /// To the client.
+    /// Maximum size of a message to the client, in bytes.
     pub outgoing_bytes_max: usize,
 }
 
@@ -65,7 +66,8 @@ mod tests {
     const PING_OF_125: [u8; 6] = [0x89, 0xfd, 0, 0, 0, 0];
     const CLOSE: [u8; 6] = [0x88, 0x80, 0, 0, 0, 0];
 
-    /// Sends frames and a Close without reading, and returns all that the server sends after its handshake.
+    /// Sends `frames` and a Close frame without reading, then returns everything that the server
+    /// sent after the handshake.
     async fn replies(frames: &[u8]) -> Vec<u8> {
         let route = async |upgrade| {
             let limits = Limits { incoming_bytes_max: 256, outgoing_bytes_max: 256 };

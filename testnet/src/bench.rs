@@ -1,12 +1,13 @@
-//! Benches. What a sync session costs; below that, in [`village`] what a village's hour costs to
-//! simulate, in [`spread`] how fast news travels and what a cheat can cost, and in [`settle`] how fast
-//! a bank settles beside what its machine can verify.
+//! Benchmarks. This module runs the sync benchmark (`bench sync`). Other benchmarks have their own
+//! submodules, such as [`village`] (simulator cost), [`spread`] (propagation time and double-spend
+//! loss) and [`settle`] (settlement throughput).
 //!
-//! [`world`] signs the items and [`difference`] makes two nodes differ; [`contact`] lets them meet
-//! over a link that counts. [`sets`], [`growth`] and [`walk`] are the cases, [`figures`] and `facts`
-//! say what came out and what must hold, [`bound`] what is possible at all; [`plot`] draws. [`disk`] is
-//! the case that is about a store that is larger than what should be in memory. All figures are
-//! integers; processor time and memory are the only ones that differ between two runs of one program.
+//! In the sync benchmark, [`world`] generates signed test data, [`difference`] makes two nodes
+//! diverge, and [`contact`] syncs them over a link that counts bytes. The cases are [`sets`],
+//! [`growth`], [`short_contacts`] and [`disk`] (a store too large for memory). [`figures`]
+//! aggregates the samples, `report` checks the targets, [`bound`] computes the theoretical minimum
+//! and [`plot`] draws the results. All figures are integers. Only CPU time and memory vary between
+//! runs of the same binary.
 
 pub mod bound;
 pub mod contact;
@@ -48,26 +49,26 @@ use std::time::Instant;
 pub enum Case {
     /// Two nodes whose sets differ by a given number of authors.
     Sets,
-    /// Two villages and a phone that walks between them.
+    /// Two villages synced by a phone that travels between them.
     Villages,
-    /// Many differing authors over many contacts of a few kilobytes.
+    /// Many differing authors, synced over contacts limited to a few kilobytes each.
     Contacts,
     /// Scaling from 0.01 to 10 times the author count, with one to many differing authors.
     Growth,
-    /// A device with a million entries on its disk: open, apply, memory.
+    /// Startup time, apply rate and memory of a device with a million entries on disk.
     Disk,
 }
 
-/// How the bench runs.
+/// Options for the sync benchmark.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Differences that every case is measured with.
+    /// Number of random seeds per case.
     pub seeds: u64,
-    /// Authors that both sides share.
+    /// Number of authors (device identities) that both nodes share.
     pub authors: usize,
-    /// Whether everything is small.
+    /// Whether to run a small smoke test.
     pub quick: bool,
-    /// What to run.
+    /// Cases to run.
     pub cases: Vec<Case>,
 }
 
@@ -77,18 +78,18 @@ pub struct OutputArgs {
     /// Print exactly one JSON object on standard output instead of the tables.
     #[arg(long)]
     pub json: bool,
-    /// Draw the curves into this file, as SVG.
+    /// Write the plot to this file, as SVG.
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
-    /// Write the tables into this file as Markdown, below the plot if there is one.
+    /// Write the tables to this file as Markdown, below the plot if there is one.
     #[arg(long, value_name = "FILE")]
     pub markdown: Option<PathBuf>,
 }
 
-/// Measures everything that the options name.
+/// Runs the selected sync benchmark cases.
 ///
 /// # Errors
-/// When a part fails or a person interrupts. An expectation that does not hold is in the report instead.
+/// Fails if a case cannot run or is interrupted. Missed targets are listed in the report instead.
 pub fn run(options: &Options) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let mut facts = Facts::new(options);

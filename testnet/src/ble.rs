@@ -1,7 +1,7 @@
-//! Bluetooth between real programs: `hundi` on virtual controllers that hear each other, through
-//! BlueZ's own daemon, in a throwaway emulated machine (`testnet/ble/guest.sh`). Out here a bank
-//! enrols people and everything is packed up; in there this same program plays the scenarios
-//! ([`inside`]) and says of each, as it ends, whether it held.
+//! End-to-end Bluetooth tests. Real `hundi` processes communicate through BlueZ and virtual
+//! controllers in a disposable virtual machine (`testnet/ble/guest.sh`). On the host, this module
+//! enrols devices at a bank and packages them. In the guest, the same binary runs the scenarios
+//! ([`inside`]) and prints each result.
 
 pub mod cost;
 mod facts;
@@ -20,16 +20,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// What a line of the guest begins with that says what became of a scenario.
+/// Prefix of the guest console lines that carry a scenario result.
 const LINE: &str = "HUNDI-BLE ";
-/// The exit status of the rig when something is missing.
+/// Exit status of `guest.sh` when a prerequisite is missing.
 const RIG_LACKS: i32 = 3;
-/// How long everything in the guest may take, and each payment whose time is measured besides,
-/// seconds: everything is emulated.
+/// Base timeout for a guest run, in seconds. Generous because the machine is emulated.
 const GUEST_S: u64 = 1_200;
+/// Additional timeout per timed payment, in seconds.
 const PAYMENT_S: u64 = 40;
 
-/// Options of the Bluetooth tests.
+/// Options for the Bluetooth tests.
 #[derive(Clone, Debug, Args)]
 pub struct Options {
     /// Print exactly one JSON object on standard output instead of the table.
@@ -46,7 +46,7 @@ pub struct Options {
 /// Scenario selection and options.
 #[derive(Clone, Debug, Args)]
 pub struct Play {
-    /// Number of timed payments per bearer.
+    /// Number of timed payments per transport (GATT and L2CAP).
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub payments: u64,
     /// Print device logs to the guest console for all scenarios, not only failed ones. Use `--dir`
@@ -58,10 +58,11 @@ pub struct Play {
     pub only: Vec<String>,
 }
 
-/// Plays the scenarios in a guest.
+/// Runs the scenarios in a virtual machine.
 ///
 /// # Errors
-/// When something is missing on this machine, or a person interrupts. What does not hold is in the report.
+/// Fails if a prerequisite is missing, or on interruption. Failed scenarios are listed in the
+/// report instead.
 pub fn run(options: &Options) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let binaries = Binaries::find()?;
@@ -84,12 +85,12 @@ pub fn run(options: &Options) -> Result<Report> {
     Ok(facts.report(progress.elapsed_ms()))
 }
 
-/// The machines that there are.
+/// Bluetooth hardware configuration of the virtual machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Machine {
-    /// Two adapters that hold one connection each.
+    /// Two adapters that support one connection each.
     Pair,
-    /// Four that hold several, of which one is everybody's peripheral.
+    /// Four adapters that support several connections. One is the peripheral for all the others.
     Crowd,
 }
 
@@ -106,7 +107,8 @@ impl std::fmt::Display for Machine {
     }
 }
 
-/// Runs the guest and reads what it says. Its console is kept beside the payload.
+/// Boots the guest and collects the scenario results from its console. Saves the console log next
+/// to the payload.
 fn play(
     payload: &Path,
     machine: Machine,
@@ -145,12 +147,12 @@ fn play(
     Ok(())
 }
 
-/// The script that has the machine.
+/// Returns the path of the script that builds and runs the virtual machine.
 fn rig() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("ble/guest.sh")
 }
 
-/// The end of what a guest said.
+/// Returns the last 40 lines of the guest's console log.
 fn tail(console: &Path) -> String {
     let text = std::fs::read_to_string(console).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();

@@ -1,4 +1,4 @@
-//! Fault injection against real processes and disks.
+//! Fault injection against real processes and disks: the chaos test and the power-cut test.
 
 pub mod chaos;
 pub mod power_cut;

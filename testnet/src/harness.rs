@@ -1,4 +1,5 @@
-//! Test harness: real browsers, cameras, network links, gateways and boxes.
+//! Test harness: real browsers, a fake camera, a switchable TCP proxy, gateways and village hubs
+//! (boxes).
 
 pub mod browser;
 pub mod camera;

@@ -1,7 +1,9 @@
-//! The allocator of the benchmarks: the gateway's mimalloc, with a count of the bytes in use.
+//! Counting allocator for the benchmarks: wraps mimalloc, which the gateway uses, and tracks the
+//! bytes in use.
 //!
-//! It wraps mimalloc directly. That crate's `override` feature must stay off: Cargo would enable it for the gateway too, where it
-//! replaces the C library's `malloc` and crashes under preloaded libraries such as libfaketime.
+//! The `mimalloc` crate's `override` feature must stay off. Cargo would enable it for the gateway
+//! too, where it replaces the C library's `malloc` and crashes under preloaded libraries such as
+//! libfaketime.
 #![allow(unsafe_code, reason = "an allocator cannot be written without it")]
 
 use mimalloc::MiMalloc;
@@ -12,22 +14,23 @@ use std::sync::atomic::Ordering::Relaxed;
 static CURRENT: AtomicUsize = AtomicUsize::new(0);
 static PEAK: AtomicUsize = AtomicUsize::new(0);
 
-/// Counts in a program that makes it the global allocator.
+/// Allocator that tracks current and peak heap usage. Both stay 0 unless it is installed as the
+/// global allocator.
 #[derive(Clone, Copy, Debug)]
 pub struct PeakAlloc;
 
 impl PeakAlloc {
-    /// Bytes in use.
+    /// Returns the number of bytes currently allocated.
     pub fn current_usage(self) -> usize {
         CURRENT.load(Relaxed)
     }
 
-    /// The most bytes in use since the last reset.
+    /// Returns the peak number of bytes allocated since the last reset.
     pub fn peak_usage(self) -> usize {
         PEAK.load(Relaxed)
     }
 
-    /// Starts a new measurement of the peak.
+    /// Resets the peak to the current usage.
     pub fn reset_peak_usage(self) {
         PEAK.store(CURRENT.load(Relaxed), Relaxed);
     }

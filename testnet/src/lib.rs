@@ -1,11 +1,11 @@
 //! Test infrastructure: simulation, fault injection and benchmarks.
 //!
 //! - [`sim`] runs devices and banks deterministically on virtual time, and checks every step.
-//! - [`faults`] kills real processes and cuts the power of their disks.
-//! - [`harness`] drives the pages in real browsers.
-//! - [`ble`] tests Bluetooth in an emulated machine.
-//! - [`sync_peer`] tests another implementation of the sync protocol.
-//! - [`mod@bench`] has the benchmarks.
+//! - [`faults`] kills real processes and simulates power cuts on their disks.
+//! - [`harness`] drives the web pages in real browsers.
+//! - [`ble`] tests Bluetooth in a virtual machine.
+//! - [`sync_peer`] is a reference peer for testing other implementations of the sync protocol.
+//! - [`mod@bench`] contains the benchmarks.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -19,7 +19,7 @@ pub mod sync_peer;
 
 pub use hundi_town::{demo, page, table, town};
 
-// Former paths.
+// Aliases for backward compatibility.
 #[doc(hidden)]
 pub use {
     faults::{chaos, power_cut},

@@ -27,8 +27,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// Counts what is allocated, for the bench's figures of memory. The system's allocator, which it asks,
-/// is replaced by a gateway's.
+/// Wraps the gateway's allocator and counts allocations, for the benchmarks' memory figures.
 #[global_allocator]
 static ALLOCATOR: PeakAlloc = PeakAlloc;
 
@@ -90,7 +89,8 @@ enum Command {
     SyncPeer,
 }
 
-/// The lines of `sync-peer`; docs/internals/how-to/test-another-sync.md has the rest.
+/// Help text listing the `sync-peer` commands. See docs/internals/how-to/test-another-sync.md for
+/// the full specification.
 const SYNC_PEER_LINES: &str = "\
 Lines:
   network HEX          the network definition; comes first, once
@@ -155,9 +155,10 @@ enum Bench {
     Http(bench::http::HttpArgs),
     /// Compare gateway costs at 100,000 and 1,000,000 customers.
     ///
-    /// Measures requests, idle load and a backup. Each bank has as many ended holds as customers.
+    /// Measures requests, idle load and a backup. Each bank has as many closed escrow holds as
+    /// customers.
     Scale(bench::scale::ScaleArgs),
-    /// Measure what the mesh costs a phone, a gateway and payees.
+    /// Measure the mesh's data usage, gateway load and payee losses.
     Mesh(bench::mesh::MeshArgs),
     /// Compare payees' losses and settlement times on mixed releases, in the simulator.
     Releases(bench::releases::ReleasesArgs),
@@ -231,7 +232,7 @@ struct StoreWriterArgs {
     /// Disable durable writes.
     #[arg(long)]
     without_barrier: bool,
-    /// Stop at the N-th batch that is in the segment (`segment=N`) or the index (`index=N`).
+    /// Pause once the N-th batch is written to the segment (`segment=N`) or the index (`index=N`).
     #[arg(long)]
     hold: Option<Hold>,
 }
@@ -246,7 +247,7 @@ const GROUPS: &help::Groups = &[
 fn main() -> ExitCode {
     let matches = help::grouped(Arguments::command(), GROUPS).get_matches();
     let command = Arguments::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command;
-    // `Watched` installs its own signal handler; the other two need no clean-up.
+    // `Watched` installs its own signal handler; `SyncPeer` and `StoreWriter` need no clean-up.
     if !matches!(command, Command::Watched(_) | Command::SyncPeer | Command::StoreWriter(_))
         && let Err(error) = listen_for_interrupts()
     {

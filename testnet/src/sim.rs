@@ -1,13 +1,14 @@
-//! The deterministic simulator: whole devices (the real engine) and whole banks (the real journal)
-//! in one thread on virtual time, driven by one seed. The same seed and scenario give the same run
-//! to the byte on every machine.
+//! Deterministic simulator. It runs devices (the real engine) and banks (the real journal) in one
+//! thread on virtual time. The same seed and scenario produce a byte-identical run on every
+//! machine.
 //!
-//! [`scenario`] says what a run is made of, `setup` makes the world of its first moment, and `world`
-//! lets one event after the other happen. Around the parts under test stand `device` and `bank`,
-//! drivers that keep their contracts, on a simulated `disk`; `radio` and `movement` are where they
-//! live, `people` what they are used for, [`fault`] and [`adversary`] what befalls them. `check` is
-//! the judge: safety at every step, then, when faults have stopped, liveness within a bound. A
-//! `witness` writes down what the independent auditor judges at the end.
+//! - [`scenario`] holds a run's parameters, `setup` builds the initial state, and `world` runs the
+//!   event loop.
+//! - `device` and `bank` drive the code under test, on a simulated `disk`.
+//! - `radio` and `movement` simulate the network, and `people` generates the workload.
+//! - [`fault`] and [`adversary`] inject failures and attacks.
+//! - `check` asserts safety at every step, and bounded liveness once faults have stopped.
+//! - `recorder` collects the trace that the independent auditor checks at the end.
 
 pub mod adversary;
 mod bank;
@@ -62,47 +63,48 @@ use serde::Serialize;
 use std::fmt;
 use world::World;
 
-/// Invariants. The numbers are those of the design and of `docs/internals/invariants.md`.
+/// An invariant that the simulator checks. I1 to I8 are defined in `docs/internals/invariants.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Invariant {
-    /// I1: once the network is quiet, all honest nodes hold the same core.
+    /// I1: once the network is quiet, all honest nodes hold the same replicated core set.
     Convergence,
-    /// I2: what an honest payee accepted from an honest payer settles.
+    /// I2: a payment that an honest payee accepted from an honest payer settles.
     NoLoss,
-    /// I3: no grant settles above its limit and guarantee.
+    /// I3: no spending grant pays out more than its limit plus the bank's guarantee.
     Solvency,
     /// I4: every transaction balances.
     Conservation,
-    /// I5: an entry settles at most once, and nobody is told otherwise.
+    /// I5: a log entry settles at most once, and no node reports an outcome that its bank did not
+    /// decide.
     ExactlyOnce,
-    /// I6: two headers that contradict each other end as a proof everywhere.
+    /// I6: two contradicting entry headers result in a double-spend proof on every node.
     Evidence,
-    /// I7: nobody honest is accused, and nothing leaves before it is durable.
+    /// I7: no honest party is accused, and no entry is sent before it is durable.
     NoFraming,
-    /// I8: what others can make a node hold is bounded.
+    /// I8: the storage that peers can make a node use is bounded.
     Bounded,
-    /// What was acknowledged is there after any crash.
+    /// Acknowledged data survives any crash.
     Durable,
-    /// A part under test kept its contract with its driver.
+    /// The code under test keeps its contract with its driver.
     Contract,
-    /// The loss rule: who is paid, from what, in which order, when reserves return, and what a cheat
-    /// may cost.
+    /// The loss rule for double spending holds: who is paid, from which funds and in which order,
+    /// when reserves are released, and the maximum loss.
     LossRule,
-    /// What a bank signs verifies, has one content, and says what its books say.
+    /// Records signed by a bank verify, have one content per version, and agree with its journal.
     BankRecords,
-    /// What is settled is shown to its payee once it has been in contact with the bank.
+    /// A payee sees its settled payments after syncing with the bank.
     PayeeLearns,
-    /// Who was honest and in contact in time is paid.
+    /// An honest payee that synced with its bank in time is paid.
     PaidInTime,
 }
 
-/// What a run violated, and when.
+/// An invariant violation found in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Violation {
-    /// What.
+    /// The violated invariant.
     pub invariant: Invariant,
-    /// How it showed.
+    /// Description of the failure.
     pub what: String,
     /// Milliseconds since the run began.
     pub at_ms: u64,
@@ -114,32 +116,32 @@ impl fmt::Display for Violation {
     }
 }
 
-/// What one run came to.
+/// The result of one simulation run.
 #[derive(Clone, Debug)]
 pub struct Run {
-    /// Its seed.
+    /// The PRNG seed.
     pub seed: u64,
-    /// What it was made of.
+    /// The parameters of the run.
     pub scenario: Scenario,
-    /// What was violated, if anything was.
+    /// The first invariant violation, if any.
     pub violation: Option<Violation>,
-    /// The digest of everything that happened.
+    /// Digest of all events and outputs, for checking determinism.
     pub trace_digest: [u8; 32],
-    /// What happened.
+    /// Totals of payments, faults and traffic.
     pub counters: Counters,
-    /// What was reached.
+    /// The combinations of fault, adversary and device state that occurred.
     pub coverage: Coverage,
 }
 
-/// Runs one seed of one scenario.
+/// Runs a scenario with one seed.
 ///
 /// # Errors
-/// When the world cannot be made: a defect of the simulator.
+/// Fails if the initial state cannot be built, which is a bug in the simulator.
 pub fn run(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<Run> {
     witnessed(seed, scenario, canary).map(|(run, _)| run)
 }
 
-/// Runs one seed, and hands over what its auditor judged.
+/// Like [`run`], but also returns the trace that the auditor checked.
 ///
 /// # Errors
 /// As for [`run`].
@@ -149,18 +151,18 @@ pub fn witnessed(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<
     Ok((finish(world), facts))
 }
 
-/// What a run cost, nanoseconds of this thread's processor time.
+/// CPU time of each phase of a run, in nanoseconds on the calling thread.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Cost {
-    /// Making the world: banks, keys, enrolment.
+    /// Setup: creating banks and keys, and enrolling devices.
     pub morning_ns: u64,
-    /// The minutes that the scenario asks for.
+    /// The main phase, with payments, faults and adversaries.
     pub storm_ns: u64,
-    /// The calm after them and the end of all claims, where the scenario heals, and the audit.
+    /// The final phases (recovery and claim expiry, if the scenario has them) and the audit.
     pub after_ns: u64,
 }
 
-/// Runs one seed of one scenario, and says what each part of it cost.
+/// Like [`run`], but also returns the CPU time of each phase.
 ///
 /// # Errors
 /// As for [`run`].
@@ -179,7 +181,7 @@ pub fn run_measured(seed: u64, scenario: &Scenario) -> Result<(Run, Cost)> {
     Ok((finish(world), cost))
 }
 
-/// Lets a world live to its end.
+/// Runs all phases after setup, and returns the audited trace.
 fn live(world: &mut World) -> Facts {
     storm(world);
     end(world)
@@ -188,14 +190,15 @@ fn live(world: &mut World) -> Facts {
 fn storm(world: &mut World) {
     let storm_ms = u64::from(world.scenario.minutes) * 60_000;
     let mut until_ms = 0;
-    // Days on which everybody sleeps are none of these minutes.
+    // Idle days that were skipped do not count towards the scenario's duration.
     while until_ms < storm_ms + world.slept_ms {
         until_ms = storm_ms + world.slept_ms;
         world.run_until(until_ms);
     }
 }
 
-/// The calm after the storm and the end of all claims, where the scenario heals, and the audit.
+/// Runs the recovery, bank visit and claim expiry phases if `scenario.heals` is set, then audits
+/// the run.
 fn end(world: &mut World) -> Facts {
     let acts: [fn(&mut World); 3] = [World::calm_down, World::visit_banks, World::end_claims];
     for act in acts {

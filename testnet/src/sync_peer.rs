@@ -1,11 +1,11 @@
-//! One side of sync sessions on standard input and output, for people who write another
-//! implementation of the protocol and want to try it against this one.
+//! Reference sync peer on standard input and output, for testing other implementations of the
+//! protocol.
 //!
-//! A script in any language starts `hundi-testnet sync-peer`, gives it items, has it open a session
-//! and carries the messages between it and the implementation under test. Every line that comes in
-//! has one answer, which ends with a line that is a full stop. There is no clock and no chance in
-//! it: the same lines get the same answers. What may be said is in
-//! `docs/internals/how-to/test-another-sync.md`; `command` reads it, `peer` does it.
+//! A script in any language starts `hundi-testnet sync-peer`, loads items, opens a session, and
+//! relays messages to and from the implementation under test. Each input line gets one response,
+//! terminated by a line containing only a full stop. The peer is deterministic: it uses no clock or
+//! randomness. `docs/internals/how-to/test-another-sync.md` specifies the commands; `command`
+//! parses them and `peer` executes them.
 
 mod command;
 mod peer;
@@ -15,14 +15,14 @@ use peer::Peer;
 use std::fmt::Arguments;
 use std::io::{self, BufRead, Read, Write};
 
-/// Bytes of a line at most, besides its end. The longest honest one is a network definition of
-/// 1,024 banks: 101,452 bytes in two digits each.
+/// Maximum line length in bytes, excluding the newline. The longest valid line is a network
+/// definition with 1,024 banks: 101,452 bytes, hex-encoded.
 pub const LINE_BYTES_MAX: usize = 256 * 1024;
 
-/// Answers every line of `input` on `output` until the input ends or a line says `quit`.
+/// Responds to each line of `input` on `output`, until the input ends or a `quit` command arrives.
 ///
 /// # Errors
-/// When input or output fail.
+/// Fails on an I/O error.
 pub fn run(mut input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     let mut peer = None;
     while let Some(line) = next_line(&mut input)? {
@@ -43,8 +43,8 @@ pub fn run(mut input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     Ok(())
 }
 
-/// The next line without its end, or nothing when the input has ended. One that is too long is read
-/// to its end and refused.
+/// Reads the next line without its newline, or `None` at the end of input. An overlong line is
+/// skipped and reported as an error.
 fn next_line(input: &mut impl BufRead) -> io::Result<Option<Result<Vec<u8>, LineError>>> {
     let mut line = Vec::new();
     let bytes_max = LINE_BYTES_MAX as u64 + 1;
@@ -60,7 +60,7 @@ fn next_line(input: &mut impl BufRead) -> io::Result<Option<Result<Vec<u8>, Line
     Ok(Some(Ok(line)))
 }
 
-/// The lines of one answer.
+/// Buffer for the lines of one response.
 #[derive(Default)]
 struct Answer(String);
 

@@ -1,4 +1,4 @@
-//! The pages of phones are part of the program: it is built anew when their folders get or lose a file.
+//! Triggers a rebuild when files are added to or removed from the embedded web wallet assets.
 
 fn main() {
     println!("cargo::rerun-if-changed=../../node/browser/page");

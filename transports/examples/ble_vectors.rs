@@ -1,7 +1,7 @@
-//! Writes the test vectors of Bluetooth into the directory given as argument:
+//! Writes the Bluetooth test vectors to the given directory:
 //! `cargo run -p hundi-transports --example ble_vectors -- docs/vectors`.
 //!
-//! The test `ble_vectors` of this crate fails when the file differs from what this writes.
+//! This crate's `ble_vectors` test fails if the checked-in file differs from this output.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 #[path = "../tests/it/ble_vectors/build.rs"]

@@ -1,7 +1,7 @@
-//! Writes the test vectors of codes and sockets into the directory given as argument:
+//! Writes the test vectors for QR codes and sockets to the given directory:
 //! `cargo run -p hundi-transports --example code_vectors -- docs/vectors`.
 //!
-//! The test `code_vectors` of this crate fails when the file differs from what this writes.
+//! This crate's `code_vectors` test fails if the checked-in file differs from this output.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 #[path = "../tests/it/code_vectors/build.rs"]

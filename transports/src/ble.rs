@@ -1,13 +1,17 @@
 //! Bluetooth Low Energy protocol (sans-IO). The caller supplies bytes, time and entropy.
 //! `docs/protocol/ble.md` specifies the profile.
 //!
-//! From the bottom up: a [`fragment`] is one write or notification. A [`pipe`] builds a reliable
-//! stream despite lost, duplicated and reordered fragments. A [`link`] sends a [`hello`], runs the
-//! secure channel over the pipe and closes with a reason.
+//! To embed it, start with [`radio`]: a state machine that any platform's Bluetooth API can drive.
+//! The other modules are its parts:
 //!
-//! Discovery uses [`advertisement`], [`info`] and the [`hint`] in a payment request. [`contacts`]
-//! selects peers and [`scan`] schedules scanning. [`radio`] combines these into a state machine
-//! that any platform's Bluetooth API can drive.
+//! - Connections, from the bottom up: a [`fragment`] is one write or notification. A [`pipe`]
+//!   builds a reliable stream despite lost, duplicated and reordered fragments. A [`link`] sends a
+//!   [`hello`], runs the secure channel over the pipe and closes with a reason.
+//! - Discovery uses [`advertisement`], [`info`] and the [`hint`] in a payment request. [`contacts`]
+//!   selects peers and [`scan`] schedules scanning.
+//!
+//! The *central* is the device that scans and connects; the *peripheral* advertises and accepts. A
+//! *session* is a payee's one-time identity for a single payment request.
 
 pub mod advertisement;
 pub mod contacts;
@@ -26,9 +30,14 @@ mod rig;
 pub mod scan;
 mod sender;
 
-/// Reads arbitrary bytes as everything that comes off the air or out of a QR code: an
-/// advertisement, INFO, a hint, and values of a connection, cut by their first bytes, at both ends
-/// of links. Pure; the entry point for fuzzing. Gives how many links came up, which must be none.
+/// Fuzzing entry point for all untrusted Bluetooth input.
+///
+/// Parses `input` as an advertisement, an INFO value, a hint and a fragment, and feeds it to
+/// central and peripheral links as a series of received values. Returns the number of links that
+/// came up, which must be zero.
+///
+/// # Panics
+/// Panics if a hint or fragment decodes from a non-canonical encoding, which would be a bug.
 pub fn read_arbitrary(input: &[u8]) -> usize {
     advertisement::decode(input);
     let _ = info::decode(input);
@@ -50,7 +59,7 @@ pub fn read_arbitrary(input: &[u8]) -> usize {
     [known, stranger, responder].into_iter().map(|link| feed(link, input)).sum()
 }
 
-/// Gives a link values of the lengths that the input itself states; says how often it came up.
+/// Feeds `input` to a link as (length, delay, value) records. Returns the number of `Up` events.
 fn feed(mut link: link::Link, mut input: &[u8]) -> usize {
     let mut ups = 0;
     let mut now_ms = 0;
@@ -83,7 +92,8 @@ mod tests {
             for (wait, value) in values {
                 let mut value = value;
                 if tagged && value.len() > 4 {
-                    // Data, of a plausible number; the first says that it is.
+                    // Make the value a data fragment with a plausible number, and flag number 0 as
+                    // the first.
                     value[0] %= 4;
                     value[1] = if value[0] == 0 { 0x90 } else { 0x10 };
                 }

@@ -23,11 +23,12 @@ mod resolver;
 
 use resolver::Resolver;
 
-/// The most that a handshake message of XX or IK adds to its payload, in bytes: an ephemeral key,
-/// a sealed static key, a tag.
+/// Maximum overhead of an XX or IK handshake message, in bytes: an ephemeral key, an encrypted
+/// static key and a tag.
 const HANDSHAKE_OVERHEAD_BYTES: usize = 96;
 
-/// The key pair that authenticates one end of a link. It signs and seals nothing else.
+/// The static X25519 key pair that authenticates one end of a link. It is used for nothing else,
+/// and the private key is zeroised on drop.
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
 pub struct LinkKey {
     private: [u8; 32],
@@ -36,7 +37,7 @@ pub struct LinkKey {
 }
 
 impl LinkKey {
-    /// The key pair of these 32 secret bytes; any value is a valid X25519 private key.
+    /// Derives the key pair from a private key. Any 32 bytes are valid.
     pub fn from_bytes(private: [u8; 32]) -> Self {
         let mut public = [0; 32];
         if let Some(mut dh) = DefaultResolver.resolve_dh(&DHChoice::Curve25519) {
@@ -46,7 +47,7 @@ impl LinkKey {
         LinkKey { private, public }
     }
 
-    /// The public half, which the other end of a link sees or knows beforehand.
+    /// Returns the public key, which the peer learns in the handshake or knows in advance.
     pub fn public(&self) -> [u8; 32] {
         self.public
     }
@@ -58,67 +59,71 @@ impl fmt::Debug for LinkKey {
     }
 }
 
-/// How an end takes part in a handshake.
+/// The Noise pattern of a handshake, and this end's side in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Begin with a stranger: XX, three messages.
+    /// Initiator of XX (three messages), for a responder whose key is unknown.
     InitiateStranger,
-    /// Answer a stranger: XX.
+    /// Responder of XX.
     RespondStranger,
-    /// Begin with the holder of a known key: IK, two messages, the first one carries a payload
-    /// that only that key opens.
+    /// Initiator of IK (two messages), for a responder whose key is known. The first payload is
+    /// already encrypted to that key.
     InitiateKnown {
         /// The responder's public key.
         responder: [u8; 32],
     },
-    /// Answer somebody who knows this end's key: IK.
+    /// Responder of IK, for an initiator that knows this end's key.
     RespondKnown,
 }
 
-/// Why a handshake failed. Drop it and close the link.
+/// Reason why a handshake step failed. The caller should drop the handshake and close the link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum HandshakeError {
-    /// The other end's message does not fit: forged, damaged, for another key, prologue or pattern.
+    /// The peer's message is forged or corrupt, or was made for another key, prologue or pattern.
     #[error("invalid handshake message")]
     Refused,
-    /// It is the other end's turn. A defect of the caller.
+    /// The call is not valid at this stage of the handshake. This is a bug in the caller.
     #[error("handshake step out of order")]
     OutOfTurn,
-    /// The payload is longer than a handshake message carries. A defect of the caller.
+    /// The payload exceeds [`HANDSHAKE_PAYLOAD_BYTES_MAX`]. This is a bug in the caller.
     #[error("handshake payload of {bytes} bytes; at most {HANDSHAKE_PAYLOAD_BYTES_MAX} fit")]
     PayloadTooLong {
-        /// The payload's length.
+        /// Size of the payload, in bytes.
         bytes: usize,
     },
 }
 
-/// Why a message was not sealed.
+/// Reason why [`Channel::seal`] could not encrypt a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SealError {
-    /// Longer than a link carries. A defect of the caller.
+    /// The message exceeds [`SIGNAL_BYTES_MAX`]. This is a bug in the caller.
     #[error("message of {bytes} bytes; at most {SIGNAL_BYTES_MAX} are sealed")]
     TooLong {
-        /// The message's length.
+        /// Size of the message, in bytes.
         bytes: usize,
     },
-    /// This direction has carried as many messages as its keys may: make a new link.
+    /// The channel has sent [`CHANNEL_MESSAGES_MAX`] messages. Open a new link.
     #[error("the channel's keys are exhausted")]
     Exhausted,
 }
 
-/// Why a record did not open. Nothing after it opens either: close the link.
+/// Reason why [`Channel::open`] could not decrypt a record. All later records fail too, so the
+/// caller should close the link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum OpenError {
-    /// Forged, damaged, repeated, out of order or of another link.
+    /// The record is forged, corrupt, replayed, out of order or from another link.
     #[error("failed to decrypt the record")]
     Refused,
-    /// This direction has carried as many messages as its keys may: make a new link.
+    /// The channel has received [`CHANNEL_MESSAGES_MAX`] messages. Open a new link.
     #[error("the channel's keys are exhausted")]
     Exhausted,
 }
 
-/// A handshake under way. Ends take turns, the initiator first; when [`Handshake::is_finished`],
-/// turn it into a [`Channel`].
+/// A Noise handshake in progress.
+///
+/// The two ends alternate between [`Handshake::write`] and [`Handshake::read`], and the initiator
+/// writes first. Once [`Handshake::is_finished`] returns `true`, call [`Handshake::finish`] to get
+/// the [`Channel`].
 #[derive(Debug)]
 pub struct Handshake {
     state: snow::HandshakeState,
@@ -126,12 +131,15 @@ pub struct Handshake {
 }
 
 impl Handshake {
-    /// Begins a handshake. `prologue` is what both ends must already agree on (network, version):
-    /// if it differs, the handshake fails. `entropy` must be fresh and secret: it becomes the
-    /// ephemeral key.
+    /// Starts a handshake with the static `key`.
+    ///
+    /// `prologue` is context such as the network and version; the handshake fails unless both ends
+    /// pass the same. `entropy` must be fresh and secret, because the ephemeral key is derived from
+    /// it.
     ///
     /// # Errors
-    /// [`HandshakeError::Refused`] if the suite cannot be built, which only a damaged build does.
+    /// Returns [`HandshakeError::Refused`] if the cipher suite is unavailable, which indicates a
+    /// broken build.
     pub fn new(
         role: Role,
         key: &LinkKey,
@@ -159,25 +167,28 @@ impl Handshake {
         Ok(Handshake { state: state.map_err(refused)?, failed: false })
     }
 
-    /// Whether this end writes next. `false` when finished.
+    /// Returns whether this end writes the next message. Returns `false` once the handshake has
+    /// finished or failed.
     pub fn is_my_turn(&self) -> bool {
         !self.failed && !self.is_finished() && self.state.is_my_turn()
     }
 
-    /// Whether all messages were exchanged.
+    /// Returns whether all handshake messages have been exchanged successfully.
     pub fn is_finished(&self) -> bool {
         !self.failed && self.state.is_handshake_finished()
     }
 
-    /// The next message to the other end, with a payload of at most
-    /// [`HANDSHAKE_PAYLOAD_BYTES_MAX`] bytes.
+    /// Builds the next handshake message, with a payload of at most [`HANDSHAKE_PAYLOAD_BYTES_MAX`]
+    /// bytes.
     ///
-    /// How far the payload is protected depends on the message: XX's first is in the clear, IK's
-    /// first is sealed to the responder but can be replayed by anyone; from the second on it is
-    /// sealed to this handshake.
+    /// The payload's protection depends on the message. XX's first is cleartext, and its second is
+    /// encrypted to an initiator that is not yet authenticated. IK's first is encrypted to the
+    /// responder but can be replayed. All others are encrypted to an authenticated key and bound to
+    /// this handshake.
     ///
     /// # Errors
-    /// `OutOfTurn` and `PayloadTooLong`; after `Refused` the handshake is dead.
+    /// Returns `OutOfTurn` if it is not this end's turn, or `PayloadTooLong`. After `Refused`, the
+    /// handshake is unusable.
     pub fn write(&mut self, payload: &[u8]) -> Result<Vec<u8>, HandshakeError> {
         if !self.is_my_turn() {
             return Err(HandshakeError::OutOfTurn);
@@ -198,10 +209,11 @@ impl Handshake {
         }
     }
 
-    /// Takes the other end's next message and gives its payload.
+    /// Processes the peer's next handshake message and returns its payload.
     ///
     /// # Errors
-    /// `OutOfTurn`; after `Refused` the handshake is dead.
+    /// Returns `OutOfTurn` if no message is expected, or `Refused` if the message is invalid. After
+    /// `Refused`, the handshake is unusable.
     pub fn read(&mut self, message: &[u8]) -> Result<Vec<u8>, HandshakeError> {
         if self.failed || self.is_finished() || self.state.is_my_turn() {
             return Err(HandshakeError::OutOfTurn);
@@ -223,16 +235,16 @@ impl Handshake {
         }
     }
 
-    /// The other end's public link key, once it is known: from the start for an IK initiator,
-    /// after the message that carries it for everybody else.
+    /// Returns the peer's static public key once it is known: from the start for an IK initiator,
+    /// and otherwise after the message that carries it.
     pub fn remote_key(&self) -> Option<[u8; 32]> {
         self.state.get_remote_static()?.try_into().ok()
     }
 
-    /// The channel that the finished handshake opened.
+    /// Converts the finished handshake into a [`Channel`].
     ///
     /// # Errors
-    /// `OutOfTurn` while messages are missing, `Refused` after a failure.
+    /// Returns `OutOfTurn` if the handshake is incomplete, or `Refused` if it has failed.
     pub fn finish(self) -> Result<Channel, HandshakeError> {
         if self.failed {
             return Err(HandshakeError::Refused);
@@ -249,7 +261,8 @@ impl Handshake {
     }
 }
 
-/// An open secure channel: seals this end's messages, opens the other end's.
+/// An established Noise channel, which encrypts (*seals*) outgoing messages and decrypts (*opens*)
+/// incoming records.
 #[derive(Debug)]
 pub struct Channel {
     transport: snow::TransportState,
@@ -260,26 +273,27 @@ pub struct Channel {
 }
 
 impl Channel {
-    /// The value that binds everything said here to this channel.
+    /// Returns the Noise handshake hash, which identifies this channel on both ends.
     pub fn handshake_hash(&self) -> HandshakeHash {
         self.handshake_hash
     }
 
-    /// The other end's public link key, which the handshake proved.
+    /// Returns the peer's static public key, as authenticated by the handshake.
     pub fn remote_key(&self) -> [u8; 32] {
         self.remote_key
     }
 
-    /// Whether this end began.
+    /// Returns whether this end initiated the handshake.
     pub fn initiator(&self) -> bool {
         self.initiator
     }
 
-    /// Seals one message of at most [`SIGNAL_BYTES_MAX`] bytes; the record is [`SEAL_BYTES`]
-    /// longer. Every [`REKEY_MESSAGES`] messages the direction's key is replaced.
+    /// Encrypts a message into a record that is [`SEAL_BYTES`] longer. The sending key is replaced
+    /// every [`REKEY_MESSAGES`] messages.
     ///
     /// # Errors
-    /// [`SealError`].
+    /// Returns [`SealError`] if the message exceeds [`SIGNAL_BYTES_MAX`] or the channel is
+    /// exhausted.
     pub fn seal(&mut self, message: &[u8]) -> Result<Vec<u8>, SealError> {
         if message.len() > SIGNAL_BYTES_MAX {
             return Err(SealError::TooLong { bytes: message.len() });
@@ -297,10 +311,11 @@ impl Channel {
         Ok(record)
     }
 
-    /// Opens the next record.
+    /// Decrypts the next record. Records must be opened in the order in which they were sealed.
     ///
     /// # Errors
-    /// [`OpenError`]; after `Refused` the channel opens nothing any more.
+    /// Returns [`OpenError`] if the record is invalid or the channel is exhausted. All later calls
+    /// then fail too.
     pub fn open(&mut self, record: &[u8]) -> Result<Vec<u8>, OpenError> {
         if self.failed {
             return Err(OpenError::Refused);
@@ -326,9 +341,11 @@ impl Channel {
     }
 }
 
-/// Reads arbitrary bytes as the first message of both patterns, as the second of XX and as a
-/// sealed record. Pure; the entry point for fuzzing. Nothing may be accepted but XX's first
-/// message, which is any point in the clear; the return value counts what was accepted.
+/// Fuzzing entry point: parses `input` as the first message of XX and of IK, as the second of XX,
+/// and as an encrypted record.
+///
+/// Returns how many of these were accepted. Only XX's first message may be, because it is an
+/// unauthenticated public key.
 pub fn read_arbitrary(input: &[u8]) -> usize {
     let key = LinkKey::from_bytes([1; 32]);
     let mut accepted = 0;
@@ -349,7 +366,7 @@ pub fn read_arbitrary(input: &[u8]) -> usize {
     accepted
 }
 
-/// Two ends of a channel whose keys are fixed, for [`read_arbitrary`] alone.
+/// Returns both ends of a channel with fixed keys. Only for [`read_arbitrary`].
 fn fixed_pair() -> Option<(Channel, Channel)> {
     let key = LinkKey::from_bytes([4; 32]);
     let known = Role::InitiateKnown { responder: key.public() };
@@ -490,7 +507,8 @@ mod tests {
             let record = one.seal(&number.to_le_bytes()).unwrap();
             assert_eq!(two.open(&record).unwrap(), number.to_le_bytes());
             if number == REKEY_MESSAGES {
-                // The same channel without its rekey must fail here, or there was none.
+                // A receiver that skipped the rekey must fail here, which proves that the key
+                // changed.
                 spy.transport.set_receiving_nonce(REKEY_MESSAGES);
                 assert_eq!(spy.open(&record), Err(OpenError::Refused));
             }

@@ -1,37 +1,41 @@
-//! QR code and text transport. One phone displays a repeating sequence of codes for another to
-//! scan, or the user shares them as text.
+//! QR code and text transport. One phone displays a repeating series of codes for another to scan,
+//! or the user shares them as text.
 //!
-//! Messages travel one way, in the order needed, in chunks small enough for a cheap camera. Chunks
-//! can be scanned in any order. A message is delivered once all chunks up to its end have arrived.
+//! The transfer is one-way. [`write()`] splits messages into chunks that are small enough for a
+//! cheap camera, and a [`Reader`] accepts the codes in any order. A message is delivered once all
+//! chunks up to its end have arrived, so put the most urgent first. Codes are neither encrypted nor
+//! authenticated.
 
 use crate::frame::{self, Decoder};
 use crate::limits::MESSAGE_BYTES_MAX;
 use data_encoding::BASE32_NOPAD;
 use thiserror::Error;
 
-/// What every code begins with.
+/// Prefix of every code's text.
 pub const PREFIX: &str = "HUNDI*";
-/// Characters of the longest code: what a QR code of version 14 holds of letters and digits, at the least correction.
+/// Maximum length of a code, in characters: the alphanumeric capacity of a version 14 QR code at
+/// the lowest error correction level.
 pub const CODE_CHARACTERS_MAX: usize = 667;
-/// Codes of one series at most.
+/// Maximum number of codes in a series.
 pub const CODES_MAX: usize = 64;
 
-/// Check, place, count.
+/// Size of a code's header, in bytes: checksum, index and count.
 const HEAD_BYTES: usize = 6;
 const PIECE_BYTES_MAX: usize = (CODE_CHARACTERS_MAX - PREFIX.len()) * 5 / 8 - HEAD_BYTES;
 
-/// Why a text is no code.
+/// Reason why a text is not a valid code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ReadError {
-    /// Something else.
+    /// The text does not start with [`PREFIX`].
     #[error("this is not a payment code")]
     Other,
-    /// Characters missing or changed.
+    /// The code is truncated or corrupt, or the completed series fails its checksum.
     #[error("the code is damaged: scan it again or copy all of it")]
     Damaged,
 }
 
-/// The codes of messages; none if they are more than anybody holds up to a camera.
+/// Encodes messages as a series of codes. Returns `None` if they need more than [`CODES_MAX`]
+/// codes.
 pub fn write(messages: &[Vec<u8>]) -> Option<Vec<String>> {
     let frames = messages.iter().map(|message| frame::encode(message, MESSAGE_BYTES_MAX).ok());
     let stream = frames.collect::<Option<Vec<_>>>()?.concat();
@@ -50,31 +54,34 @@ fn check(stream: &[u8]) -> [u8; 4] {
     [a, b, c, d]
 }
 
-/// Reads the codes of one series after another.
+/// Reassembles messages from scanned codes, one series at a time.
 #[derive(Clone, Debug, Default)]
 pub struct Reader {
     series: Option<([u8; 4], u8)>,
     pieces: Vec<Option<Vec<u8>>>,
 }
 
-/// How much of a series is there.
+/// State of the current series after a code has been read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Progress {
-    /// The messages that are whole, from the first on.
+    /// All complete messages so far, from the start of the series. The checksum is verified only
+    /// once every code has been read.
     pub messages: Vec<Vec<u8>>,
-    /// Codes that were read.
+    /// Number of distinct codes read.
     pub read: usize,
-    /// Codes that there are.
+    /// Total number of codes in the series.
     pub of: usize,
-    /// Whether this code brought something new.
+    /// Whether this code had not been read before.
     pub is_new: bool,
 }
 
 impl Reader {
-    /// Takes a code. One of another series begins anew.
+    /// Adds a scanned code, ignoring case and surrounding whitespace. A code from another series
+    /// discards the progress so far.
     ///
     /// # Errors
-    /// See [`ReadError`].
+    /// Returns [`ReadError`] if the text is not a code or is damaged. A checksum failure also
+    /// resets the reader.
     pub fn take(&mut self, text: &str) -> Result<Progress, ReadError> {
         let text = text.trim().to_ascii_uppercase();
         let code = text.strip_prefix(PREFIX).ok_or(ReadError::Other)?;

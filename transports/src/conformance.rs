@@ -15,24 +15,26 @@ use tokio::time::timeout;
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::link::{CloseReason, Endpoint, HandshakeHash, LinkEvent, LinkId, LinkInfo, SendError};
 
-/// How long every test, and every judge, waits for what must come. It is no measure of speed: on a machine that
-/// does ten other things, or whose disk stands still, what takes a moment elsewhere takes a minute, and is as right.
-/// Only what never comes reaches it. What may not take long is measured by a bench, and not by a test.
+/// Timeout for an event that a test or checker expects.
+///
+/// It only detects hangs, and is long enough for an overloaded machine or a stalled disk.
+/// Benchmarks measure speed; tests do not.
 pub const PATIENCE: Duration = Duration::from_secs(600);
 
-/// What the suite needs to try one kind of link.
+/// Test harness that a transport implements to run the conformance suite. Endpoints are identified
+/// by their index.
 pub trait Rig: Sized + Send {
-    /// One end of the transport under test.
+    /// The endpoint type of the transport under test.
     type End: Endpoint;
 
-    /// A rig with this many endpoints that know nothing of each other yet.
+    /// Creates a harness with `count` unconnected endpoints.
     fn new(count: usize) -> impl Future<Output = (Self, Vec<Self::End>)> + Send;
 
-    /// Makes endpoint `from` begin a link with endpoint `to`, on a path that the rig can disturb.
-    /// Returns before the link is up.
+    /// Makes endpoint `from` initiate a link with endpoint `to`, over a path that supports fault
+    /// injection. Returns before the link is up.
     fn connect(&mut self, from: usize, to: usize) -> impl Future<Output = ()> + Send;
 
-    /// Lets `after_bytes` more bytes reach `to` on the path that `from` began, then severs it.
+    /// Cuts the path that `from` initiated, once `after_bytes` more bytes have reached `to`.
     fn cut(
         &mut self,
         from: usize,
@@ -40,11 +42,11 @@ pub trait Rig: Sized + Send {
         after_bytes: usize,
     ) -> impl Future<Output = ()> + Send;
 
-    /// Lets `to` receive bytes that nobody sent, on the path that `from` began.
+    /// Injects garbage towards `to` on the path that `from` initiated.
     fn garble(&mut self, from: usize, to: usize) -> impl Future<Output = ()> + Send;
 
-    /// Bytes that a sender may get rid of at most while nobody takes them at the other end: all
-    /// buffers between the two, the system's included.
+    /// Returns the maximum bytes that a sender can queue while the receiver does not read: the sum
+    /// of all buffers between them, including the operating system's.
     fn backlog_bytes_max() -> usize;
 }
 
@@ -81,7 +83,7 @@ async fn send<E: Endpoint>(end: &E, link: LinkId, bytes: Vec<u8>) {
     assert_eq!(sent, Ok(()), "send on {link}");
 }
 
-/// Two endpoints with one link, begun by the first.
+/// Creates two endpoints with one link, initiated by the first.
 async fn pair<R: Rig>() -> (R, [R::End; 2], [LinkInfo; 2]) {
     let (mut rig, ends) = R::new(2).await;
     rig.connect(0, 1).await;
@@ -92,7 +94,7 @@ async fn pair<R: Rig>() -> (R, [R::End; 2], [LinkInfo; 2]) {
     (rig, [one, two], infos)
 }
 
-/// A message that says which one it is, of a length that varies from 1 to `bytes_max`.
+/// Returns a message that starts with `number`, with a length that varies from 4 to `bytes_max`.
 fn numbered(number: u32, bytes_max: usize) -> Vec<u8> {
     let spread = (number as usize).wrapping_mul(7_919) % bytes_max;
     let mut bytes = number.to_le_bytes().to_vec();
@@ -100,7 +102,7 @@ fn numbered(number: u32, bytes_max: usize) -> Vec<u8> {
     bytes
 }
 
-/// Both ends hold the same handshake hash and exactly one of them began.
+/// Checks that both ends have the same handshake hash and exactly one is the initiator.
 pub async fn both_ends_agree<R: Rig>() {
     let (_rig, _ends, [one, two]) = pair::<R>().await;
     assert_eq!(one.handshake_hash, two.handshake_hash);
@@ -110,7 +112,8 @@ pub async fn both_ends_agree<R: Rig>() {
     assert_eq!(two.message_bytes_max, MESSAGE_BYTES_MAX);
 }
 
-/// Messages arrive whole and in order, both ways at once, from one byte to the longest.
+/// Checks that messages from one byte to the maximum size arrive complete and in order, in both
+/// directions at once.
 pub async fn messages_arrive_in_order<R: Rig>() {
     const COUNT: u32 = 200;
     let (_rig, [mut one, mut two], [at_one, at_two]) = pair::<R>().await;
@@ -146,7 +149,7 @@ pub async fn messages_arrive_in_order<R: Rig>() {
     );
 }
 
-/// A message too long, or empty, is refused before it is sent, and the link lives on.
+/// Checks that empty and oversized messages are rejected without closing the link.
 pub async fn the_message_limit_is_kept<R: Rig>() {
     let (_rig, [one, mut two], [at_one, at_two]) = pair::<R>().await;
     let (bytes, bytes_max) = (MESSAGE_BYTES_MAX + 1, MESSAGE_BYTES_MAX);
@@ -159,8 +162,8 @@ pub async fn the_message_limit_is_kept<R: Rig>() {
     assert_eq!(message(&mut two, at_two.link).await, vec![3; MESSAGE_BYTES_MAX]);
 }
 
-/// A sender whose messages nobody takes is stopped after a bounded number of bytes, nothing of
-/// them is lost, and it goes on when they are taken.
+/// Checks back-pressure: a sender blocks after a bounded backlog, loses nothing, and resumes once
+/// the receiver reads.
 pub async fn a_slow_reader_slows_the_sender<R: Rig>() {
     const LENGTH: usize = 32 * 1024;
     let (_rig, [one, mut two], [at_one, at_two]) = pair::<R>().await;
@@ -171,8 +174,8 @@ pub async fn a_slow_reader_slows_the_sender<R: Rig>() {
     };
     send(&one, at_one.link, piece(0)).await;
     let mut accepted: u32 = 1;
-    // The pause lets what is under way settle. Where it is too short the bound is only easier to
-    // keep, so time never fails this test.
+    // The timeout detects a blocked sender. If it fires too early, the bound is only easier to
+    // meet, so timing cannot fail this test.
     while let Ok(sent) =
         timeout(Duration::from_secs(2), one.send(at_one.link, piece(accepted))).await
     {
@@ -191,7 +194,8 @@ pub async fn a_slow_reader_slows_the_sender<R: Rig>() {
     assert_eq!(message(&mut two, at_two.link).await, [1]);
 }
 
-/// What was sent before a close arrives; then both ends see the end and why, and sending is over.
+/// Checks that a close delivers the queued messages, reports the right reason at both ends and
+/// makes further sends fail.
 pub async fn a_close_is_seen_at_both_ends<R: Rig>() {
     let (_rig, [mut one, mut two], [at_one, at_two]) = pair::<R>().await;
     for number in 0..5 {
@@ -210,14 +214,15 @@ pub async fn a_close_is_seen_at_both_ends<R: Rig>() {
     one.close(at_one.link).await;
 }
 
-/// Cut anywhere, the receiver has whole messages, the first ones, and both ends see the end.
+/// Checks that a cut at any point delivers only a prefix of complete messages, and that both ends
+/// see the link go down.
 pub async fn a_cut_leaves_only_whole_messages<R: Rig>() {
     const LENGTH: usize = 3_000;
     for after_bytes in [1, 2, 700, 3_001, 10_000] {
         let (mut rig, [mut one, mut two], [at_one, at_two]) = pair::<R>().await;
         rig.cut(0, 1, after_bytes).await;
         for number in 0..8 {
-            // The cut may have been noticed already.
+            // The sender may have detected the cut already.
             let sent = patient("send", one.send(at_one.link, vec![number; LENGTH])).await;
             assert!(matches!(sent, Ok(()) | Err(SendError::NoLink)), "{sent:?}");
         }
@@ -244,15 +249,15 @@ pub async fn a_cut_leaves_only_whole_messages<R: Rig>() {
     }
 }
 
-/// One endpoint has several links at once: ids and hashes differ, messages do not mix, and the end
-/// of one leaves the others alone.
+/// Checks that concurrent links of one endpoint have distinct ids and hashes, keep their messages
+/// separate and close independently.
 pub async fn several_links_live_side_by_side<R: Rig>() {
     const SPOKES: usize = 4;
     let (mut rig, mut ends) = R::new(SPOKES + 1).await;
     let mut at_hub = Vec::new();
     let mut at_spoke = Vec::new();
     for spoke in 1..=SPOKES {
-        // Both directions of beginning.
+        // Alternate which side initiates.
         if spoke % 2 == 0 {
             rig.connect(0, spoke).await
         } else {
@@ -287,11 +292,11 @@ pub async fn several_links_live_side_by_side<R: Rig>() {
     assert_eq!(message(&mut ends[2], at_spoke[1].link).await, [77]);
 }
 
-/// Bytes that nobody sent end the link; they never become a message, nor a panic.
+/// Checks that injected bytes close the link without producing a message or a panic.
 pub async fn garbage_ends_the_link<R: Rig>() {
     let (mut rig, [one, mut two], [at_one, at_two]) = pair::<R>().await;
     rig.garble(0, 1).await;
-    // Bytes that are sent afterwards carry the receiver over whatever length the garbage stated.
+    // Keep sending, so that the receiver completes any frame whose length the garbage announced.
     let pushing = async {
         while one.send(at_one.link, vec![5; 1_000]).await.is_ok() {
             tokio::task::yield_now().await;
@@ -312,7 +317,10 @@ pub async fn garbage_ends_the_link<R: Rig>() {
     }
 }
 
-/// Makes one test of each function of the suite, for one [`Rig`].
+/// Generates a `#[tokio::test]` for each check in the conformance suite.
+///
+/// Use `conformance_tests!(MyRig)` with a [`Rig`] that uses real IO, or
+/// `conformance_tests!(paused MyRig)` to run on tokio's paused clock.
 #[macro_export]
 macro_rules! conformance_tests {
     (@ $clock:tt $rig:ty: $($name:ident),+ $(,)?) => {
@@ -335,7 +343,8 @@ macro_rules! conformance_tests {
             garbage_ends_the_link,
         );
     };
-    // A link without sockets: time passes when everybody waits, so that no machine is too slow for it.
+    // For links without sockets: the clock advances only when all tasks are idle, so machine speed
+    // is irrelevant.
     (paused $rig:ty) => {
         $crate::conformance_tests!(@ (start_paused = true) $rig);
     };

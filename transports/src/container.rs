@@ -14,81 +14,83 @@ mod files;
 #[cfg(feature = "drivers")]
 pub use files::{ReadError, WriteError, read_file, write_file};
 
-/// The first bytes of every file. As in PNG, the high bit and the line end show a transfer that
-/// took the file for text.
+/// Magic bytes at the start of every file. As in PNG, the high bit and the line ending reveal a
+/// transfer in text mode.
 pub const MAGIC: [u8; 8] = [0x89, b'H', b'U', b'N', b'D', b'I', b'\r', b'\n'];
 
-/// The version that this code writes and reads.
+/// The format version that this module reads and writes.
 pub const VERSION: u8 = 1;
 
 const HEADER_BYTES: usize = MAGIC.len() + 1;
 const CHECK_BYTES: usize = 16;
-/// Bytes around an item: its length and its checksum.
+/// Overhead per item, in bytes: its length and checksum.
 const ITEM_OVERHEAD_BYTES: usize = 4 + CHECK_BYTES;
-/// A length of zero, the count, a checksum.
+/// Size of the trailer, in bytes: a zero length, the item count and a checksum.
 const TRAILER_BYTES: usize = 4 + 4 + CHECK_BYTES;
 
-/// What a file held.
+/// The decoded contents of a container file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contents {
-    /// The intact items, from the first on.
+    /// The intact items, in file order, up to any damage.
     pub items: Vec<Vec<u8>>,
-    /// Whether these are all.
+    /// Whether the file was complete. Check this, because decoding a damaged file still succeeds.
     pub ending: Ending,
 }
 
-/// How a file ends.
+/// Integrity status of a decoded file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// With its trailer: every item is there.
+    /// The file ends with a valid trailer, so every item is present.
     Complete,
-    /// It was cut: from offset `at` (in bytes) on nothing whole is there. What came before is intact.
+    /// The file ends early. The items before `at` are intact.
     Truncated {
-        /// Where the intact part ends.
+        /// Byte offset at which the intact part ends.
         at: usize,
     },
-    /// It is damaged from offset `at` (in bytes) on. What came before is intact.
+    /// The file has a wrong checksum, length or count, or trailing bytes. The items before `at` are
+    /// intact.
     Corrupt {
-        /// Where the intact part ends.
+        /// Byte offset at which the intact part ends.
         at: usize,
     },
 }
 
-/// Why items were not put into a file. A defect of the caller, or too much for one file.
+/// Reason why items could not be encoded as a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum EncodeError {
     /// An item is empty or longer than [`ITEM_BYTES_MAX`].
     #[error("item of {bytes} bytes; 1 to {ITEM_BYTES_MAX} are allowed")]
     ItemLength {
-        /// Its length.
+        /// Size of the item, in bytes.
         bytes: usize,
     },
-    /// More than [`FILE_ITEMS_MAX`] items or [`FILE_BYTES_MAX`] bytes: use several files.
+    /// The file would exceed [`FILE_ITEMS_MAX`] items or [`FILE_BYTES_MAX`] bytes. Use
+    /// [`encode_volumes`].
     #[error("too much for one file: at most {FILE_ITEMS_MAX} items and {FILE_BYTES_MAX} bytes")]
     FileTooLong,
 }
 
-/// Why bytes are not taken for a file at all.
+/// Reason why input is not a readable container file at all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// They do not begin as a file does.
+    /// The input does not start with [`MAGIC`] and a version byte.
     #[error("not a hundi file")]
     NotAFile,
-    /// A version that this program does not know: a newer program wrote it.
+    /// The format version is unsupported, probably because a newer release wrote the file.
     #[error("hundi file of version {version}; this program reads version {VERSION}")]
     Version {
-        /// The version byte.
+        /// The file's version.
         version: u8,
     },
-    /// More than [`FILE_BYTES_MAX`] bytes.
+    /// The input exceeds [`FILE_BYTES_MAX`] bytes.
     #[error("longer than {FILE_BYTES_MAX} bytes")]
     TooLong,
 }
 
-/// The bytes of a file with these items.
+/// Encodes items as a container file.
 ///
 /// # Errors
-/// [`EncodeError`].
+/// Returns [`EncodeError`] if an item is empty or too long, or the items do not fit in one file.
 pub fn encode<'a>(items: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, EncodeError> {
     let mut bytes = Vec::from(MAGIC);
     bytes.push(VERSION);
@@ -115,10 +117,10 @@ pub fn encode<'a>(items: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, 
     Ok(bytes)
 }
 
-/// Like [`encode`], in as many files as the items need, in order.
+/// Encodes items in order, in as many container files as needed, and at least one.
 ///
 /// # Errors
-/// When an item has an illegal length.
+/// Returns [`EncodeError::ItemLength`] if an item is empty or too long.
 pub fn encode_volumes(mut items: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, EncodeError> {
     let mut volumes = Vec::new();
     while volumes.is_empty() || !items.is_empty() {
@@ -135,10 +137,11 @@ pub fn encode_volumes(mut items: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, EncodeError
     Ok(volumes)
 }
 
-/// Reads the bytes of a file as far as they are intact. Pure; also the entry point for fuzzing.
+/// Decodes a container file up to any damage, which [`Contents::ending`] reports. Also a fuzzing
+/// entry point.
 ///
 /// # Errors
-/// [`DecodeError`] if they do not even begin as a file.
+/// Returns [`DecodeError`] if the header is invalid or the input is too long.
 pub fn decode(bytes: &[u8]) -> Result<Contents, DecodeError> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(DecodeError::TooLong);
@@ -196,8 +199,8 @@ fn next_item<'a>(rest: &mut &'a [u8], check: &mut Check, count: usize) -> Next<'
     if stated == Some(count) { Next::Trailer } else { Next::Corrupt }
 }
 
-/// The chain of checksums: each covers the one before, so nothing can be left out, doubled or
-/// moved unnoticed.
+/// Chained checksum state. Each checksum covers the previous one, which reveals missing, duplicated
+/// and reordered items.
 struct Check([u8; CHECK_BYTES]);
 
 impl Check {

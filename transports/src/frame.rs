@@ -8,33 +8,34 @@ use thiserror::Error;
 
 use crate::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
 
-/// Why a body was not framed.
+/// Error for a body that is too long to frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("frame body of {bytes} bytes; at most {bytes_max} are allowed")]
 pub struct EncodeError {
-    /// The body's length.
+    /// Size of the body, in bytes.
     pub bytes: usize,
-    /// The limit.
+    /// Maximum size, in bytes.
     pub bytes_max: usize,
 }
 
-/// Why a stream is not a sequence of frames. The stream cannot be resumed: close the link.
+/// Reason why a stream cannot be decoded into frames. It cannot be resumed, so the caller should
+/// close the link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// A length above the limit: garbage, another protocol, or an attack.
+    /// A length prefix exceeds the limit, which indicates garbage, another protocol or an attack.
     #[error("frame of {bytes} bytes announced; at most {bytes_max} are allowed")]
     TooLong {
-        /// The announced length.
+        /// The length in the prefix, in bytes.
         bytes: usize,
-        /// The limit.
+        /// Maximum size, in bytes.
         bytes_max: usize,
     },
 }
 
-/// Frames one body, which may be empty.
+/// Prefixes a body, which may be empty, with its length.
 ///
 /// # Errors
-/// When the body is longer than `bytes_max` or [`FRAME_BYTES_MAX`].
+/// Returns [`EncodeError`] if the body is longer than `bytes_max` or [`FRAME_BYTES_MAX`].
 pub fn encode(body: &[u8], bytes_max: usize) -> Result<Vec<u8>, EncodeError> {
     let bytes_max = bytes_max.min(FRAME_BYTES_MAX);
     let length = match u16::try_from(body.len()) {
@@ -47,7 +48,7 @@ pub fn encode(body: &[u8], bytes_max: usize) -> Result<Vec<u8>, EncodeError> {
     Ok(frame)
 }
 
-/// Takes a byte stream in pieces of any size and gives back whole frame bodies.
+/// Incremental frame decoder, which accepts a byte stream in chunks of any size.
 #[derive(Debug)]
 pub struct Decoder {
     bytes_max: usize,
@@ -59,8 +60,7 @@ pub struct Decoder {
 }
 
 impl Decoder {
-    /// A decoder for a stream at its beginning. `bytes_max` bounds one body; it is lowered to
-    /// [`FRAME_BYTES_MAX`].
+    /// Creates a decoder for bodies of up to `bytes_max` bytes, capped at [`FRAME_BYTES_MAX`].
     pub fn new(bytes_max: usize) -> Self {
         Decoder {
             bytes_max: bytes_max.min(FRAME_BYTES_MAX),
@@ -72,11 +72,12 @@ impl Decoder {
         }
     }
 
-    /// Takes bytes from the front of `input` up to the end of the next whole frame. `None` means
-    /// that all of `input` was taken and the frame goes on; call again with more.
+    /// Consumes bytes from the front of `input` until a frame is complete, and returns its body.
+    /// Returns `None` if all of `input` was consumed and more is needed.
     ///
     /// # Errors
-    /// [`DecodeError`], and the same again on every later call.
+    /// Returns [`DecodeError`] if a length exceeds the limit. Every later call returns the same
+    /// error.
     pub fn next(&mut self, input: &mut &[u8]) -> Result<Option<Vec<u8>>, DecodeError> {
         if let Some(error) = self.failed {
             return Err(error);
@@ -113,17 +114,18 @@ impl Decoder {
         Ok(Some(core::mem::take(&mut self.body)))
     }
 
-    /// Whether the stream may end here: not inside a frame. An end anywhere else is a cut.
+    /// Returns whether the decoder is between frames and has not failed. A stream that ends
+    /// anywhere else was truncated.
     pub fn is_at_boundary(&self) -> bool {
         self.prefix_filled == 0 && self.failed.is_none()
     }
 }
 
-/// Decodes a whole stream at once: the bodies of its whole frames and whether it ended between
-/// two frames. Pure; the entry point for fuzzing.
+/// Decodes a whole stream. Returns the bodies of its complete frames, and whether it ended on a
+/// frame boundary. Also a fuzzing entry point.
 ///
 /// # Errors
-/// As [`Decoder::next`].
+/// Returns [`DecodeError`] if a length exceeds the limit.
 pub fn decode_all(mut input: &[u8], bytes_max: usize) -> Result<(Vec<Vec<u8>>, bool), DecodeError> {
     let mut decoder = Decoder::new(bytes_max);
     let mut bodies = Vec::new();

@@ -1,12 +1,55 @@
 //! Peer-to-peer transports for opaque messages, with no payment logic.
 //!
-//! A *link* ([`link`]) is an encrypted connection that delivers whole messages in order. Its
-//! building blocks are sans-IO, with time and entropy passed as arguments: framing ([`frame`]),
-//! frame payloads ([`signal`]), the secure channel ([`channel`]), rate limits ([`rate`]) and the
-//! file container ([`container`]). [`memory`] simulates a network in virtual time and has a tokio
-//! adapter. [`ble`] is the platform-independent Bluetooth protocol. libp2p is in a separate crate
-//! to isolate its dependencies. `docs/protocol/links.md` and `docs/protocol/ble.md` specify the
-//! wire formats.
+//! A *link* is an encrypted connection that delivers whole messages in order, or closes with a
+//! reason. Start with [`link`], which defines the events and errors that all transports share.
+//!
+//! Most of this crate is sans-IO: the caller passes in bytes, time and entropy, and sends the bytes
+//! that come out. `docs/protocol/links.md` and `docs/protocol/ble.md` specify the wire formats.
+//!
+//! # Transports
+//!
+//! - [`socket`]: a link over any ordered, framed connection. `hundi-transport-websocket` runs it on
+//!   WebSockets.
+//! - [`ble`]: the Bluetooth Low Energy protocol. `hundi-transport-ble` has the platform drivers.
+//! - [`memory`]: a deterministic simulated network, for tests.
+//! - [`code`]: one-way transfer by QR code or text.
+//! - [`container`]: one-way transfer by file.
+//!
+//! LAN and internet links are in `hundi-transport-libp2p`, to isolate its dependencies.
+//!
+//! # Building blocks
+//!
+//! A message is wrapped in a [`signal`], encrypted by the Noise [`channel`] and sent as a
+//! length-prefixed [`frame`]. [`rate`] provides a token bucket, and [`limits`] explains every size
+//! limit.
+//!
+//! # Example
+//!
+//! Two simulated nodes exchange a message:
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use hundi_transports::link::LinkEvent;
+//! use hundi_transports::memory::{Conditions, Network};
+//!
+//! let at = Duration::from_secs;
+//! let mut network = Network::new(1, Conditions::default());
+//! let (asha, ravi) = (network.add_node(), network.add_node());
+//! let link = network.connect(at(0), asha, ravi)?;
+//! assert!(matches!(network.next_event(at(1), ravi), Some(LinkEvent::Up(_))));
+//!
+//! network.send(at(1), asha, link, b"hello")?;
+//! let message = LinkEvent::Message { link, bytes: b"hello".to_vec() };
+//! assert_eq!(network.next_event(at(2), ravi), Some(message));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Features
+//!
+//! - `drivers` (default): container file IO and the tokio adapter for [`memory`]. Disable it for
+//!   browser builds.
+//! - `conformance`: the test suite that every link implementation must pass.
 //!
 //! # Entry points for fuzzing
 //!

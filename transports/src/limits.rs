@@ -3,57 +3,56 @@
 //! Compile-time assertions at the end of the file check the relations between them. Limits specific
 //! to libp2p are in that crate's `limits` module.
 
-/// Bytes of the longest message of any link. A sync message carries many items; at BLE speeds
-/// (tens of kilobytes per second) 63 KiB is about one second of a contact, and a longer message
-/// would only delay what comes behind it. It leaves 1 KiB below what a two-byte length can say,
-/// for the tag and headers of the layers below.
+/// Maximum size of a message on any link, in bytes.
+///
+/// A sync message batches many records. At BLE speeds (tens of kilobytes per second) 63 KiB takes
+/// about a second, and a longer message would delay those behind it. It leaves 1 KiB of a two-byte
+/// length's range for the tag and headers of lower layers.
 pub const MESSAGE_BYTES_MAX: usize = 63 * 1024;
 
-/// Bytes of the longest signal: a message and the byte that says that it is one.
+/// Maximum size of a signal, in bytes: a message plus its kind byte.
 pub const SIGNAL_BYTES_MAX: usize = MESSAGE_BYTES_MAX + 1;
 
-/// Bytes that the secure channel adds to a signal: the ChaCha20-Poly1305 tag.
+/// Encryption overhead per record, in bytes: the ChaCha20-Poly1305 tag.
 pub const SEAL_BYTES: usize = 16;
 
-/// Bytes of the longest frame body: a sealed signal.
+/// Maximum size of a frame body, in bytes: an encrypted signal.
 pub const FRAME_BYTES_MAX: usize = SIGNAL_BYTES_MAX + SEAL_BYTES;
 
-/// Bytes of a frame's length prefix.
+/// Size of a frame's length prefix, in bytes.
 pub const FRAME_PREFIX_BYTES: usize = 2;
 
-/// Bytes of the longest handshake message, set by the Noise specification.
+/// Maximum size of a handshake message, in bytes, as the Noise specification sets it.
 pub const HANDSHAKE_BYTES_MAX: usize = 65_535;
 
-/// Bytes of the largest payload that rides in a handshake message: a payment with its grant and
-/// certificates is below 4 KiB; the rest is room. The worst overhead (XX, second message: an
-/// ephemeral key, a sealed static key and a tag) is 96 bytes.
+/// Maximum payload of a handshake message, in bytes. A payment with its spending grant and
+/// certificates is below 4 KiB; the rest is headroom. The handshake adds at most 96 bytes.
 pub const HANDSHAKE_PAYLOAD_BYTES_MAX: usize = 32 * 1024;
 
-/// Messages after which each direction of a secure channel replaces its key, so that a key taken
-/// from a device's memory opens at most this many earlier messages. One rekey costs about a
-/// microsecond.
+/// Number of messages after which each direction of a secure channel rekeys. A key extracted from
+/// memory then decrypts at most this many earlier messages. A rekey takes about a microsecond.
 pub const REKEY_MESSAGES: u64 = 1 << 16;
 
-/// Messages that one direction of a secure channel carries before the link must be replaced. Noise
-/// ends at 2^64 − 1; nothing honest comes near this, and the margin leaves no edge to get wrong.
+/// Maximum number of messages per direction of a secure channel, after which the link must be
+/// replaced. Far above any honest use, and safely below Noise's limit of 2^64 − 1.
 pub const CHANNEL_MESSAGES_MAX: u64 = 1 << 48;
 
-/// Bytes accepted for sending, per direction of a memory link, that the other end has not taken
-/// yet: four of the longest messages, so that one can be written while others are under way.
+/// Send window of a simulated link, in unread bytes per direction. Fits four maximum-size messages,
+/// so that one can be written while others are in flight.
 pub const MEMORY_WINDOW_BYTES: usize = 4 * (FRAME_BYTES_MAX + FRAME_PREFIX_BYTES);
 
-/// Messages received but not yet taken at one end of a memory link. Bounds the bookkeeping of many
-/// tiny messages, which the byte window would let through.
+/// Send window of a simulated link, in unread messages per direction. Bounds the overhead of many
+/// tiny messages, which the byte window would allow.
 pub const MEMORY_WINDOW_MESSAGES: usize = 256;
 
-/// Bytes of one item in a file: what one message could carry.
+/// Maximum size of an item in a container file, in bytes. Equals the message limit.
 pub const ITEM_BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 
-/// Items in one file. A village's unsettled entries are thousands; a million is a country.
+/// Maximum number of items in a container file. A village has only thousands of unsettled payments.
 pub const FILE_ITEMS_MAX: usize = 1_000_000;
 
-/// Bytes of one file, read whole into memory: a phone can spare 64 MiB for the seconds that an
-/// import takes, and 200,000 payments fit.
+/// Maximum size of a container file, in bytes. An import reads the whole file into memory; a phone
+/// can briefly spare 64 MiB, which holds 200,000 payments.
 pub const FILE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 const _: () = assert!(FRAME_BYTES_MAX + FRAME_PREFIX_BYTES <= 65_535);

@@ -8,8 +8,8 @@ use core::future::Future;
 
 use thiserror::Error;
 
-/// Names one link at one end, for as long as the process runs; never used again. The two ends of a
-/// link number it on their own.
+/// Local identifier of a link, never reused by a running transport. Each end of a link assigns its
+/// own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LinkId(pub u64);
 
@@ -19,116 +19,120 @@ impl fmt::Display for LinkId {
     }
 }
 
-/// The 32 bytes that bind whatever is said on a link to this one link: both ends hold the same
-/// value, no other link has it, and nobody outside can predict it.
+/// Channel binding: a 32-byte value that is unique to one link, identical on both ends and
+/// unpredictable to third parties. Higher layers use it to bind messages to the link.
 ///
-/// Over the secure channel of this crate it is the Noise handshake hash; other links document how
+/// For this crate's secure channel it is the Noise handshake hash. Other transports document how
 /// they derive an equivalent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HandshakeHash(pub [u8; 32]);
 
 impl fmt::Debug for HandshakeHash {
-    /// The first four bytes are enough to tell links apart; the whole value keys short ids.
+    /// Prints only the first four bytes, which suffice to distinguish links. The full value is the
+    /// key from which short ids are derived.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [a, b, c, d, ..] = self.0;
         write!(formatter, "HandshakeHash({a:02x}{b:02x}{c:02x}{d:02x}…)")
     }
 }
 
-/// What both ends know about a link as soon as it is up.
+/// Properties of an established link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkInfo {
-    /// The link's name at this end.
+    /// The link's id at this end.
     pub link: LinkId,
-    /// The value that both ends share and nobody else can predict.
+    /// The channel binding that both ends share.
     pub handshake_hash: HandshakeHash,
-    /// Whether this end began the link. Exactly one end did.
+    /// Whether this end initiated the link. True on exactly one end.
     pub initiator: bool,
-    /// Bytes of the longest message that this link carries, either way.
+    /// Maximum message size in either direction, in bytes.
     pub message_bytes_max: usize,
 }
 
-/// Why a link is no longer there.
+/// Reason why a link closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum CloseReason {
-    /// This end closed it.
+    /// This end closed the link.
     #[error("closed by this end")]
     ClosedHere,
-    /// The other end closed it, after its last whole message.
+    /// The peer closed the link with a goodbye, after its last complete message.
     #[error("closed by the other end")]
     ClosedThere,
-    /// It broke, perhaps in the middle of a message; the part is discarded.
+    /// The connection broke without a goodbye. Any partial message is discarded.
     #[error("cut")]
     Cut,
-    /// Nothing was heard for too long.
+    /// The link timed out, because nothing was received or its handshake did not complete.
     #[error("idle timeout")]
     Silent,
-    /// The other end is no longer among those that may be reached.
+    /// The peer is no longer on the reach list, the allowlist of peer addresses.
     #[error("not on the reach list")]
     NotReachable,
-    /// A newer link of the same two peers took its place.
+    /// A newer link between the same two peers replaced this one.
     #[error("replaced by a newer link of the same peers")]
     Replaced,
-    /// The other end sent what no honest peer sends: a frame too long, bytes that do not open.
+    /// The peer violated the protocol, for example with an oversized frame or an undecryptable
+    /// record.
     #[error("the peer violated the link protocol")]
     Misbehaved,
-    /// The secure channel has carried as many messages as its keys may.
+    /// The secure channel reached its message limit.
     #[error("the channel's keys are exhausted")]
     Exhausted,
-    /// The whole transport stopped.
+    /// The local transport stopped.
     #[error("the transport stopped")]
     Stopped,
 }
 
-/// What a link reports, in order: once `Up`, any number of `Message`, once `Down`.
+/// An event on a link. Each link produces one `Up`, any number of `Message`s and one `Down`, in
+/// that order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkEvent {
-    /// The link is usable from here on.
+    /// The link is established and can send messages.
     Up(LinkInfo),
-    /// One whole message arrived.
+    /// A complete message arrived.
     Message {
-        /// The link that brought it.
+        /// The link on which the message arrived.
         link: LinkId,
         /// The message, 1 to [`LinkInfo::message_bytes_max`] bytes.
         bytes: Vec<u8>,
     },
-    /// The link is gone; its id comes no more.
+    /// The link closed. No later event has its id.
     Down {
-        /// The link that ended.
+        /// The link that closed.
         link: LinkId,
-        /// Why.
+        /// Reason why the link closed.
         reason: CloseReason,
     },
 }
 
-/// Why a message was not taken for sending. That it was taken does not mean that it arrived: only
-/// the other end's answer says so.
+/// Reason why a message was not queued for sending.
+///
+/// A successful send does not imply delivery. Only a response from the peer confirms that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SendError {
-    /// There is no such link (any more). Do not retry on this link; its `Down` says why.
+    /// The link is unknown or closed. Do not retry; its `Down` event gives the reason.
     #[error("no such link")]
     NoLink,
-    /// Longer than the link carries. A defect of the caller: split it.
+    /// The message exceeds the link's limit. The caller must split it.
     #[error("message of {bytes} bytes; the link carries at most {bytes_max}")]
     TooLong {
-        /// The message's length.
+        /// Size of the message, in bytes.
         bytes: usize,
-        /// The longest that the link carries.
+        /// The link's maximum message size, in bytes.
         bytes_max: usize,
     },
-    /// A message has at least one byte. A defect of the caller.
+    /// The message is empty, which is not allowed.
     #[error("an empty message")]
     Empty,
-    /// The window is full: the other end is slower than this one. Retry later, or use the form that
-    /// waits.
+    /// The send queue is full, because the peer is reading more slowly. Retry later, or use a send
+    /// method that waits.
     #[error("the link's window is full")]
     Full,
 }
 
-/// Checks what every link demands of a message before it is sent.
+/// Checks that a message has 1 to `bytes_max` bytes, as every link requires.
 ///
 /// # Errors
-/// [`SendError::Empty`] and [`SendError::TooLong`].
+/// Returns [`SendError::Empty`] or [`SendError::TooLong`] otherwise.
 pub fn check_message(bytes: &[u8], bytes_max: usize) -> Result<(), SendError> {
     match bytes.len() {
         0 => Err(SendError::Empty),
@@ -137,29 +141,35 @@ pub fn check_message(bytes: &[u8], bytes_max: usize) -> Result<(), SendError> {
     }
 }
 
-/// One end of a transport as its driver sees it: links come and go as events, messages are sent by
-/// link id. Memory and libp2p implement it; the conformance suite is written on it.
+/// Async interface to one node's side of a transport: links are reported as events, and messages
+/// are sent by link id.
+///
+/// The simulated network implements this trait, and the conformance suite tests every transport
+/// through it.
 pub trait Endpoint: Send {
-    /// Sends one message, waiting while the link's window is full.
+    /// Queues a message, waiting while the link's send queue is full.
     ///
     /// # Errors
-    /// Every [`SendError`] but `Full`.
+    /// Returns [`SendError`] if the link is not up or the message size is invalid. Never returns
+    /// `Full`.
     fn send(
         &self,
         link: LinkId,
         bytes: Vec<u8>,
     ) -> impl Future<Output = Result<(), SendError>> + Send;
 
-    /// Sends one message, or says at once why not.
+    /// Queues a message without waiting.
     ///
     /// # Errors
-    /// Every [`SendError`].
+    /// Returns [`SendError::Full`] if the send queue is full, and otherwise fails like
+    /// [`Endpoint::send`].
     fn try_send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError>;
 
-    /// Closes a link. Both ends see it go down; an unknown link is no error.
+    /// Closes a link after sending its queued messages. Both ends get a `Down` event. Unknown links
+    /// are ignored.
     fn close(&self, link: LinkId) -> impl Future<Output = ()> + Send;
 
-    /// The next event, or `None` once the transport stopped. Not calling it is how back-pressure
-    /// begins.
+    /// Waits for the next event. Returns `None` once the transport has stopped. Not calling this
+    /// applies back-pressure to peers.
     fn next(&mut self) -> impl Future<Output = Option<LinkEvent>> + Send;
 }

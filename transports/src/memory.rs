@@ -26,31 +26,31 @@ mod end;
 use dice::SeededRng;
 use end::{End, ReceiveEvent};
 
-/// Names a node of a [`Network`].
+/// Identifier of a node in a [`Network`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub usize);
 
-/// How bad the radio is.
+/// Latency, loss and timeout parameters of the simulated network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Conditions {
-    /// The shortest time that a segment takes.
+    /// Minimum latency of a segment.
     pub latency_min: Duration,
-    /// The longest time that a segment takes, unless it is lost or held back.
+    /// Maximum latency of a segment that is neither lost nor held back.
     pub latency_max: Duration,
-    /// Segments lost, of 1,000; at most 900 is used. A lost one is sent again.
+    /// Loss rate, in segments per 1,000, capped at 900. Lost segments are retransmitted.
     pub lost_per_mille: u16,
-    /// Segments held back by another `latency_max`, of 1,000, so that later ones overtake them.
+    /// Segments per 1,000 that are delayed by an extra `latency_max`, which reorders them.
     pub held_back_per_mille: u16,
-    /// Time after which a segment that did not arrive is sent again.
+    /// Delay before a lost segment is retransmitted.
     pub retransmit_after: Duration,
-    /// Time apart after which both ends give a link up.
+    /// Time out of range after which both ends close a link.
     pub silence_max: Duration,
-    /// Bytes of one segment; at least 1 is used.
+    /// Maximum segment size, in bytes. 0 is treated as 1.
     pub segment_bytes: usize,
 }
 
 impl Default for Conditions {
-    /// A quiet Wi-Fi network: 1–5 ms, nothing lost.
+    /// Returns the conditions of a quiet Wi-Fi network: 1–5 ms latency and no loss.
     fn default() -> Self {
         Conditions {
             latency_min: Duration::from_millis(1),
@@ -64,20 +64,22 @@ impl Default for Conditions {
     }
 }
 
-/// Why two nodes get no link.
+/// Reason why [`Network::connect`] failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ConnectError {
-    /// A node that does not exist, or one with itself.
+    /// One of the nodes does not exist, or both are the same.
     #[error("no such pair of nodes")]
     NoSuchPair,
-    /// The two are apart.
+    /// The nodes are in different places.
     #[error("out of reach")]
     OutOfReach,
 }
 
-/// Nodes, the links between them, and what is under way. Times are counted from any origin and
-/// never go back; an earlier `now` than the last counts as the last. With the same seed and calls
-/// the same things happen, to the byte.
+/// A deterministic simulated network of nodes and links.
+///
+/// Methods take the current virtual time as `now`, measured from any origin. A time earlier than
+/// the previous one is treated as the previous one. The same seed and calls reproduce a run byte
+/// for byte.
 #[derive(Debug)]
 pub struct Network {
     conditions: Conditions,
@@ -85,7 +87,7 @@ pub struct Network {
     now: Duration,
     nodes: Vec<Node>,
     links: BTreeMap<LinkId, Pair>,
-    /// What happens later, by time and then by the order in which it was planned.
+    /// Future events, ordered by time and then by insertion.
     agenda: BTreeMap<(Duration, u64), ScheduledEvent>,
     planned: u64,
     next_link: u64,
@@ -94,7 +96,7 @@ pub struct Network {
 #[derive(Debug)]
 struct Node {
     key: LinkKey,
-    /// Nodes of one place reach each other.
+    /// The node's location. Nodes in the same place are in range of each other.
     place: u32,
     events: VecDeque<LinkEvent>,
 }
@@ -108,16 +110,16 @@ struct Pair {
 
 #[derive(Debug)]
 enum ScheduledEvent {
-    /// A segment reaches the radio of an end.
+    /// A segment arrives at one end of a link.
     Segment { link: LinkId, to: usize, number: u64, bytes: Vec<u8> },
-    /// Were the ends apart all the time since then?
+    /// The link times out if its ends have been out of range continuously from `since`.
     Silence { link: LinkId, since: Duration },
-    /// An end learns that its link was cut.
+    /// One end detects that its link was cut.
     Severed { link: LinkId, to: usize },
 }
 
 impl Network {
-    /// An empty network.
+    /// Creates an empty network whose keys and faults are derived from `seed`.
     pub fn new(seed: u64, conditions: Conditions) -> Self {
         Network {
             conditions,
@@ -131,15 +133,15 @@ impl Network {
         }
     }
 
-    /// Adds a node, in reach of all others that were not moved.
+    /// Adds a node in place 0.
     pub fn add_node(&mut self) -> NodeId {
         let key = LinkKey::from_bytes(self.dice.bytes());
         self.nodes.push(Node { key, place: 0, events: VecDeque::new() });
         NodeId(self.nodes.len() - 1)
     }
 
-    /// Moves a node to a place. Nodes reach each other exactly if they are at one place; links
-    /// between places end as silent unless the ends come together again in time.
+    /// Moves a node to `place`. Only nodes in the same place are in range. A link between places
+    /// times out unless its ends are reunited within [`Conditions::silence_max`].
     pub fn set_place(&mut self, now: Duration, node: NodeId, place: u32) {
         self.advance(now);
         if let Some(node) = self.nodes.get_mut(node.0) {
@@ -161,11 +163,13 @@ impl Network {
         }
     }
 
-    /// Begins a link. Both nodes get [`LinkEvent::Up`] once the handshake is through; if it never
-    /// is, neither hears of it. Two nodes may have several links.
+    /// Initiates a link and returns its id, which is the same at both ends.
+    ///
+    /// Each node gets [`LinkEvent::Up`] when it completes the handshake, and no event if it never
+    /// does. Two nodes may have several links.
     ///
     /// # Errors
-    /// [`ConnectError`].
+    /// Returns [`ConnectError`] if the nodes are invalid or out of range.
     pub fn connect(
         &mut self,
         now: Duration,
@@ -186,7 +190,7 @@ impl Network {
         let entropy = [self.dice.bytes(), self.dice.bytes()];
         let initiate = Handshake::new(Role::InitiateStranger, &one.key, prologue, entropy[0]);
         let respond = Handshake::new(Role::RespondStranger, &two.key, prologue, entropy[1]);
-        // The suite is fixed and always builds.
+        // The cipher suite is fixed, so this cannot fail.
         let (Ok(mut initiate), Ok(respond)) = (initiate, respond) else {
             return Err(ConnectError::NoSuchPair);
         };
@@ -199,10 +203,11 @@ impl Network {
         Ok(link)
     }
 
-    /// Sends a message on a link of `node`.
+    /// Sends a message from `node` on one of its links.
     ///
     /// # Errors
-    /// Every [`SendError`].
+    /// Returns [`SendError`] if the message size is invalid, the link is not up, or the peer has
+    /// too many unread messages.
     pub fn send(
         &mut self,
         now: Duration,
@@ -228,7 +233,7 @@ impl Network {
         Ok(())
     }
 
-    /// Closes a link at the end of `node`. An unknown link is left as it is.
+    /// Closes a link from `node`'s end. Unknown links are ignored.
     pub fn close(&mut self, now: Duration, node: NodeId, link: LinkId) {
         self.advance(now);
         if let Some(side) = self.side_of(node, link) {
@@ -237,8 +242,8 @@ impl Network {
         }
     }
 
-    /// Cuts a link once `after_bytes` more bytes have reached `node`: what comes later is lost, in
-    /// the middle of a frame or not, and both ends see the link cut.
+    /// Cuts a link once `after_bytes` more bytes have reached `node`, possibly within a frame. Both
+    /// ends report [`CloseReason::Cut`].
     pub fn cut(&mut self, now: Duration, node: NodeId, link: LinkId, after_bytes: usize) {
         self.advance(now);
         if let Some(side) = self.side_of(node, link)
@@ -248,8 +253,8 @@ impl Network {
         }
     }
 
-    /// Lets `node` receive bytes that nobody sent, in the middle of what it does receive: an
-    /// attacker below the secure channel.
+    /// Injects bytes into the stream that `node` receives, like an attacker below the secure
+    /// channel.
     pub fn inject(&mut self, now: Duration, node: NodeId, link: LinkId, bytes: &[u8]) {
         self.advance(now);
         if let Some(side) = self.side_of(node, link) {
@@ -257,8 +262,8 @@ impl Network {
         }
     }
 
-    /// The next event of a node, in the order in which they happened. Taking a message makes room
-    /// for its sender.
+    /// Returns a node's next event, in order of occurrence. Reading a message frees space in its
+    /// sender's window.
     pub fn next_event(&mut self, now: Duration, node: NodeId) -> Option<LinkEvent> {
         self.advance(now);
         let event = self.nodes.get_mut(node.0)?.events.pop_front()?;
@@ -271,12 +276,12 @@ impl Network {
         Some(event)
     }
 
-    /// When something happens next by itself.
+    /// Returns the time of the next scheduled event, if any.
     pub fn next_due(&self) -> Option<Duration> {
         self.agenda.first_key_value().map(|((due, _), _)| *due)
     }
 
-    /// Lets everything happen that is due by `now`. Every other call does this first.
+    /// Processes all events that are due by `now`. Every method that takes `now` does this first.
     pub fn advance(&mut self, now: Duration) {
         while let Some(entry) = self.agenda.first_entry() {
             let due = entry.key().0;
@@ -297,7 +302,7 @@ impl Network {
                     return;
                 };
                 if pair.apart_since.is_some() {
-                    // It did not get through; the sender tries again.
+                    // The ends are out of range, so retransmit later.
                     let again = self.now + self.conditions.retransmit_after;
                     self.plan(again, ScheduledEvent::Segment { link, to, number, bytes });
                     return;
@@ -317,7 +322,7 @@ impl Network {
         }
     }
 
-    /// An end of a link hears bytes of its stream.
+    /// Delivers in-order stream bytes to one end of a link, applying any pending cut.
     fn hear(&mut self, link: LinkId, side: usize, bytes: &[u8]) {
         let Some(pair) = self.links.get_mut(&link) else {
             return;
@@ -365,7 +370,8 @@ impl Network {
             ReceiveEvent::Broken => {
                 self.say_goodbye(link, side, Farewell::Misbehaved);
                 self.end(link, side, CloseReason::Misbehaved);
-                // Before the channel is open nothing can be said; the other end sees a cut.
+                // No goodbye can be sent before the channel is open, so also schedule a cut for the
+                // peer.
                 let at = self.now + self.conditions.latency_max * 2;
                 self.plan(at, ScheduledEvent::Severed { link, to: 1 - side });
             }
@@ -380,7 +386,7 @@ impl Network {
         }
     }
 
-    /// Ends one end of a link; the link is forgotten when both have ended.
+    /// Closes one end of a link, and removes the link once both ends have closed.
     fn end(&mut self, link: LinkId, side: usize, reason: CloseReason) {
         let Some(pair) = self.links.get_mut(&link) else {
             return;
@@ -406,9 +412,9 @@ impl Network {
         }
     }
 
-    /// Puts one frame on the radio, in segments.
+    /// Frames `body` and schedules the arrival of its segments.
     fn transmit(&mut self, link: LinkId, from: usize, body: &[u8]) {
-        // Records and handshake messages are within the limit.
+        // Records and handshake messages are always within the frame limit.
         let frame = frame::encode(body, FRAME_BYTES_MAX).unwrap_or_default();
         for segment in frame.chunks(self.conditions.segment_bytes.max(1)) {
             let Some(pair) = self.links.get_mut(&link) else {
@@ -438,7 +444,7 @@ impl Network {
         self.planned += 1;
     }
 
-    /// Which end of a link that is not over belongs to `node`.
+    /// Returns the index of `node`'s end of a link, unless that end has closed.
     fn side_of(&self, node: NodeId, link: LinkId) -> Option<usize> {
         let pair = self.links.get(&link)?;
         pair.ends.iter().position(|end| end.node == node && !end.is_ended())

@@ -8,19 +8,21 @@ use core::time::Duration;
 /// A rate limit: `per_second` on average, up to `burst` at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
-    /// Units that come back each second; at least 1 is used.
+    /// Sustained rate, in units per second. 0 is treated as 1.
     pub per_second: u64,
-    /// Units that a bucket holds when full; at least 1 is used.
+    /// Bucket capacity, in units. 0 is treated as 1.
     pub burst: u64,
 }
 
-/// The state of one rate limit. Time is whatever starts anywhere and never goes back; an earlier
-/// time than the last is taken as the last.
+/// A token bucket that enforces one [`Rate`].
+///
+/// Methods take the current time as `now`, measured from any fixed origin. A time earlier than the
+/// previous one is treated as the previous one.
 #[derive(Clone, Copy, Debug)]
 pub struct Bucket {
     rate: Rate,
-    /// Units left, in billionths, so that a refill over any number of nanoseconds is exact.
-    /// Negative after an excess was let through as debt.
+    /// Available tokens, in billionths, so that refills are exact to the nanosecond. Negative while
+    /// the bucket is in debt.
     level: i128,
     last: Duration,
 }
@@ -28,7 +30,7 @@ pub struct Bucket {
 const UNIT: i128 = 1_000_000_000;
 
 impl Bucket {
-    /// A full bucket at time `now`.
+    /// Creates a bucket that is full at time `now`.
     pub fn new(rate: Rate, now: Duration) -> Self {
         let rate = Rate { per_second: rate.per_second.max(1), burst: rate.burst.max(1) };
         Bucket { rate, level: i128::from(rate.burst) * UNIT, last: now }
@@ -44,7 +46,7 @@ impl Bucket {
             .min(i128::from(self.rate.burst) * UNIT);
     }
 
-    /// Takes `units` if they are there; otherwise takes nothing and says no.
+    /// Takes `units` tokens and returns `true` if that many are available. Otherwise takes none.
     pub fn try_take(&mut self, now: Duration, units: u64) -> bool {
         self.refill(now);
         let cost = i128::from(units) * UNIT;
@@ -55,8 +57,8 @@ impl Bucket {
         true
     }
 
-    /// Takes `units` whether they are there or not, and says how long the caller has to wait
-    /// before it takes anything again. This is how what already arrived is paid for.
+    /// Takes `units` tokens, going into debt if necessary, and returns how long to wait before
+    /// taking more. Use this to account for data that has already arrived.
     #[must_use]
     pub fn take(&mut self, now: Duration, units: u64) -> Duration {
         self.refill(now);
@@ -69,7 +71,8 @@ impl Bucket {
         Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(u64::MAX))
     }
 
-    /// Whether nothing is owed or taken: forgetting a full bucket changes nothing.
+    /// Returns whether the bucket is full, in which case it can be dropped and recreated without
+    /// effect.
     pub fn is_full(&mut self, now: Duration) -> bool {
         self.refill(now);
         self.level == i128::from(self.rate.burst) * UNIT

@@ -12,29 +12,29 @@ const MESSAGE: u8 = 0;
 const KEEP_ALIVE: u8 = 1;
 const GOODBYE: u8 = 2;
 
-/// What one frame says.
+/// The decrypted payload of one frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Signal {
-    /// A message for the layer above, 1 to [`MESSAGE_BYTES_MAX`] bytes.
+    /// An application message of 1 to [`MESSAGE_BYTES_MAX`] bytes.
     Message(Vec<u8>),
-    /// Nothing, but the sender is there.
+    /// An empty signal that prevents the peer's idle timeout.
     KeepAlive,
-    /// The sender leaves; nothing follows.
+    /// The sender is closing the link. This is its last signal.
     Goodbye(Farewell),
 }
 
-/// Why a sender leaves.
+/// The reason code in a [`Signal::Goodbye`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Farewell {
-    /// It closed the link or stopped.
+    /// The sender closed the link normally or is shutting down.
     Closed,
-    /// The receiver broke the link protocol.
+    /// The receiver violated the link protocol.
     Misbehaved,
 }
 
 impl Farewell {
-    /// What a sender says when its end of a link ends for `reason`. `None` where nobody is left to
-    /// say it to, or where the link is torn down at once.
+    /// Returns the code to send when a link closes for `reason`. Returns `None` if no goodbye is
+    /// sent, because the peer has gone or the link is dropped immediately.
     pub fn of(reason: CloseReason) -> Option<Self> {
         match reason {
             CloseReason::ClosedHere | CloseReason::Stopped | CloseReason::Exhausted => {
@@ -49,7 +49,7 @@ impl Farewell {
         }
     }
 
-    /// Why the link ended, for the end that received the goodbye.
+    /// Returns the close reason that the receiver of this goodbye reports.
     pub fn reason(self) -> CloseReason {
         match self {
             Farewell::Closed | Farewell::Misbehaved => CloseReason::ClosedThere,
@@ -57,26 +57,27 @@ impl Farewell {
     }
 }
 
-/// Why bytes are no signal. The sender breaks the protocol: close the link.
+/// Reason why a signal is invalid. This is a protocol violation, so the caller should close the
+/// link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// No bytes, or a message without any.
+    /// The input is empty, or is a message with no content.
     #[error("an empty signal")]
     Empty,
-    /// Longer than [`SIGNAL_BYTES_MAX`].
+    /// The input is longer than [`SIGNAL_BYTES_MAX`].
     #[error("signal of {bytes} bytes; at most {SIGNAL_BYTES_MAX} are allowed")]
     TooLong {
-        /// The signal's length.
+        /// Size of the signal, in bytes.
         bytes: usize,
     },
-    /// A kind or farewell that this version does not know, or bytes where none belong.
+    /// The kind or reason code is unknown, or the signal has missing or trailing bytes.
     #[error("an unknown signal")]
     Unknown,
 }
 
 impl Signal {
-    /// The bytes of a signal. A message outside the allowed lengths encodes to bytes that no
-    /// decoder takes: check it first with [`crate::link::check_message`].
+    /// Encodes the signal. Validate a message with [`crate::link::check_message`] first: an invalid
+    /// size panics in debug builds, and otherwise yields a signal that decoders reject.
     pub fn encode(&self) -> Vec<u8> {
         match self {
             Signal::Message(message) => encode_message(message),
@@ -86,7 +87,8 @@ impl Signal {
     }
 }
 
-/// The bytes of a message's signal, without taking the message.
+/// Encodes a borrowed message like [`Signal::Message`], with the same size requirement as
+/// [`Signal::encode`].
 pub fn encode_message(message: &[u8]) -> Vec<u8> {
     debug_assert!((1..=MESSAGE_BYTES_MAX).contains(&message.len()));
     let mut bytes = Vec::with_capacity(1 + message.len());
@@ -95,10 +97,10 @@ pub fn encode_message(message: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// One signal. Pure; also the entry point for fuzzing.
+/// Decodes a signal. Also a fuzzing entry point.
 ///
 /// # Errors
-/// [`DecodeError`]: each value has one encoding, anything else is refused.
+/// Returns [`DecodeError`] unless `bytes` is the canonical encoding of a signal.
 pub fn decode(bytes: &[u8]) -> Result<Signal, DecodeError> {
     if bytes.len() > SIGNAL_BYTES_MAX {
         return Err(DecodeError::TooLong { bytes: bytes.len() });

@@ -1,16 +1,20 @@
 //! Encrypted link over an ordered, framed transport such as a WebSocket (sans-IO).
 //!
-//! After a three-frame handshake, each frame holds one encrypted signal. The caller supplies
-//! entropy.
+//! After a three-frame Noise XX handshake, each frame holds one encrypted signal. The caller
+//! supplies entropy, transfers the frames, and runs the keep-alive and idle timers.
 
 use crate::channel::{Channel, Handshake, LinkKey, Role};
 use crate::link::{CloseReason, HandshakeHash};
 use crate::signal::{self, Farewell, Signal};
 
-/// What both ends agree on before they begin; the network's tag follows it.
+/// Start of the Noise prologue. The network tag follows it.
 const PROLOGUE: &[u8] = b"hundi socket link v1";
 
-/// One end of a link.
+/// One end of an encrypted link.
+///
+/// Create it with [`End::initiate`] or [`End::respond`], pass every received frame to
+/// [`End::take`], and send any reply. After [`Event::Up`], use [`End::message`] to build outgoing
+/// frames.
 #[derive(Debug)]
 pub struct End {
     stage: Stage,
@@ -23,40 +27,41 @@ enum Stage {
     Over,
 }
 
-/// What a frame has led to.
+/// Result of processing one received frame.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FrameOutcome {
-    /// Goes back to the other end.
+    /// A handshake frame to send to the peer.
     pub reply: Option<Vec<u8>>,
-    /// What has happened; nothing for a keep-alive.
+    /// The resulting event. `None` for a keep-alive or an incomplete handshake.
     pub event: Option<Event>,
 }
 
-/// What happens on a link.
+/// An event on a socket link.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// It is up.
+    /// The handshake has completed, with this channel binding.
     Up(HandshakeHash),
-    /// A message has come.
+    /// A message arrived.
     Message(Vec<u8>),
-    /// It is over: nothing more is taken or sealed.
+    /// The link closed. Later frames are ignored, and no more can be built.
     Down(CloseReason),
 }
 
 impl End {
-    /// The end that begins, and its first frame. `tag` names the network; `entropy` is fresh and secret.
+    /// Creates the initiator, and returns it with the first frame to send. `tag` identifies the
+    /// network and must match the peer's. `entropy` must be fresh and secret.
     pub fn initiate(tag: &[u8], entropy: [u8; 32]) -> (Self, Vec<u8>) {
         let mut end = Self::new(Role::InitiateStranger, tag, entropy);
         let first = end.write();
         (end, first.unwrap_or_default())
     }
 
-    /// The end that answers.
+    /// Creates the responder. The arguments are as for [`End::initiate`].
     pub fn respond(tag: &[u8], entropy: [u8; 32]) -> Self {
         Self::new(Role::RespondStranger, tag, entropy)
     }
 
-    /// Each link has keys of its own: who is there says the layer above.
+    /// Derives one-time keys for this link. Authenticating the peer is left to the layer above.
     fn new(role: Role, tag: &[u8], entropy: [u8; 32]) -> Self {
         let key =
             LinkKey::from_bytes(blake3::derive_key("hundi 2026 socket link static v1", &entropy));
@@ -73,7 +78,7 @@ impl End {
         }
     }
 
-    /// Takes a frame of the other end.
+    /// Processes a frame from the peer. An invalid frame closes the link.
     pub fn take(&mut self, frame: &[u8]) -> FrameOutcome {
         match &mut self.stage {
             Stage::Handshake(handshake) => {
@@ -120,18 +125,18 @@ impl End {
         FrameOutcome { reply: None, event: Some(Event::Down(reason)) }
     }
 
-    /// The frame of a message that [`crate::link::check_message`] allows; none when the link is not up, or its keys
-    /// are used up.
+    /// Encrypts a message into a frame. The message must pass [`crate::link::check_message`].
+    /// Returns `None` if the link is not up or has reached its message limit.
     pub fn message(&mut self, message: &[u8]) -> Option<Vec<u8>> {
         self.seal(&signal::encode_message(message))
     }
 
-    /// A frame that says that this end is there.
+    /// Builds a keep-alive frame. Returns `None` like [`End::message`].
     pub fn keep_alive(&mut self) -> Option<Vec<u8>> {
         self.seal(&Signal::KeepAlive.encode())
     }
 
-    /// The last frame of this end.
+    /// Closes this end and builds its final frame. Returns `None` like [`End::message`].
     pub fn goodbye(&mut self) -> Option<Vec<u8>> {
         let frame = self.seal(&Signal::Goodbye(Farewell::Closed).encode());
         self.stage = Stage::Over;

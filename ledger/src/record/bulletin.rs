@@ -9,20 +9,20 @@ use crate::id::{BankNumber, Hash, NetworkId, hash_in};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A bank's bulletin.
+/// A bank's periodic signed statement of its time, its freezes and its journal head.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Bulletin {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The bank.
+    /// The signing bank.
     pub bank: BankNumber,
-    /// The certificate that names the signing key.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// Ascending with every bulletin of the bank.
+    /// The bulletin's number, which increases with each bulletin of the bank.
     pub epoch: u32,
-    /// Bank time, Unix seconds; at most network start + epoch × the network's step.
+    /// Bank time, in Unix seconds. At most the network's `start` + `epoch` × `epoch_seconds`.
     pub time: u32,
-    /// How many freezes the digest covers.
+    /// Number of freezes that `freezes_digest` covers.
     pub freezes: u32,
     /// [`freezes_digest`] of all freezes of this bank up to this epoch.
     pub freezes_digest: Hash,
@@ -31,8 +31,8 @@ pub struct Bulletin {
 }
 
 impl Bulletin {
-    /// Whether its time keeps to the network's step, so that one lying bulletin cannot carry
-    /// bank time further than its epoch allows.
+    /// Returns whether `time` is within the bound for this epoch. The bound limits how far one
+    /// false bulletin can advance bank time.
     pub fn keeps_time(&self, network: &Network) -> bool {
         let definition = network.definition();
         let allowed = u64::from(self.epoch) * u64::from(definition.epoch_seconds);
@@ -40,7 +40,7 @@ impl Bulletin {
     }
 }
 
-/// The digest of a bank's freezes, given by the ids of the freeze records.
+/// Returns the digest of a bank's freeze records, given their ids in any order.
 pub fn freezes_digest(network: &NetworkId, mut ids: Vec<Hash>) -> Hash {
     ids.sort_unstable();
     let parts: Vec<&[u8]> = ids.iter().map(|id| &id.0[..]).collect();

@@ -7,34 +7,34 @@ use crate::id::{BankNumber, PublicKey};
 use crate::limits::HONOURS_MAX;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// May sign grants and freezes.
+/// Role bit that lets a key sign grants and freezes.
 pub const ROLE_ISSUE: u8 = 1;
-/// May sign checkpoints and bulletins.
+/// Role bit that lets a key sign checkpoints, bulletins and clearings.
 pub const ROLE_SETTLE: u8 = 2;
 
-/// A bound on an earlier certificate: what it signed after that epoch has no effect.
+/// Revokes the records signed under an earlier certificate after a given epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct EpochBound {
     /// The number of the earlier certificate.
     pub certificate: u16,
-    /// The last epoch that is honoured under it.
+    /// The last epoch in which records signed under that certificate have effect.
     pub epoch_last: u32,
 }
 
-/// A bank's certificate, signed by its root.
+/// A record in which a bank's offline root key authorises an online signing key.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Certificate {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The bank.
+    /// The bank whose root key signs the certificate.
     pub bank: BankNumber,
-    /// Its number, ascending with every certificate of the bank, from 1.
+    /// The certificate's number, which starts at 1 and increases with each certificate of the bank.
     pub number: u16,
-    /// The online key.
+    /// The online key being certified.
     pub key: PublicKey,
-    /// [`ROLE_ISSUE`], [`ROLE_SETTLE`] or both.
+    /// The key's roles: [`ROLE_ISSUE`], [`ROLE_SETTLE`] or both.
     pub roles: u8,
-    /// Bounds on earlier certificates, by strictly ascending number.
+    /// Last valid epochs of earlier certificates, by strictly ascending certificate number.
     pub honours: List<EpochBound, HONOURS_MAX>,
 }
 

@@ -11,97 +11,99 @@ use crate::record::proof::Claim;
 use blake3::hazmat::{HasherExt as _, hash_derive_key_context};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// What became of a named entry. One byte on the wire.
+/// The bank's decision on a log entry, encoded as one byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 #[borsh(use_discriminant = true)]
 #[repr(u8)]
 pub enum Outcome {
-    /// Posted, the payee credited.
+    /// The payment was posted and the payee credited.
     Settled = 0,
-    /// In a contradiction; its payee may still be paid when the review closes.
+    /// The entry is part of a double spend. Its payee may still be paid when the review closes.
     Contested = 1,
-    /// Posted and then returned: the payee refused it, or had known that its author was frozen.
+    /// The payment was posted and then reversed, because the payee refused it, knew that the payer
+    /// was frozen, or never enrolled.
     Returned = 2,
-    /// Rejected: nothing of it is left to pay it from, by the loss rule or the grant's limit.
+    /// Rejected: no funds remain for it under the grant's limit or the double-spend loss rule.
     RejectedUncovered = 16,
-    /// Rejected: reached the bank after the grant's claim-until.
+    /// Rejected: it reached the bank after the grant's `claim_until`.
     RejectedLate = 17,
-    /// Rejected: its author was frozen, and the payee knew.
+    /// Rejected: the payee knew that the payer was frozen.
     RejectedFrozen = 18,
-    /// Rejected: nobody could open its body by claim-until and seven days.
+    /// Rejected: its body could not be decrypted within seven days after `claim_until`.
     RejectedUnopened = 19,
-    /// Rejected: a refund above, beside or without its original.
+    /// Rejected: a refund that exceeds, does not match or lacks its original payment.
     RejectedRefund = 20,
-    /// Rejected: the payee refused it with a signature.
+    /// Rejected: the payee signed a refusal.
     RejectedRefused = 21,
-    /// Rejected: spends, but is of a kind that this bank does not know.
+    /// Rejected: it spends money, but the bank does not know its entry kind.
     RejectedKind = 22,
 }
 
-/// The last entry of the author's chain that is decided with everything before it.
+/// The last entry of an author's log that the bank has decided along with all its predecessors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Frontier {
-    /// Its sequence number.
+    /// The entry's sequence number.
     pub sequence: u32,
-    /// The hash of its header.
+    /// The entry's id (header hash).
     pub hash: Hash,
 }
 
-/// Where one live grant stands.
+/// The spending totals of a grant that is still live.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct LiveGrant {
-    /// Its serial.
+    /// The grant's serial number.
     pub serial: Serial,
-    /// `spent_total` of this serial at the frontier.
+    /// The grant's `spent_total` at the frontier.
     pub total: Amount,
-    /// What has been settled under it, beyond the frontier included.
+    /// Amount settled under the grant, including entries beyond the frontier.
     pub settled: Amount,
 }
 
-/// The outcome of one entry.
+/// A checkpoint's record of one entry's outcome. The checkpoint is said to *name* that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Name {
     /// The entry's sequence number.
     pub sequence: u32,
-    /// 16 bytes of the hash of the entry's header hash under the checkpoint's salt.
+    /// Salted hash of the entry's id, computed by [`tag()`].
     pub tag: [u8; 16],
-    /// What became of it.
+    /// The bank's decision on the entry.
     pub outcome: Outcome,
 }
 
-/// A home bank's word on one author's log.
+/// A home bank's signed statement of one author's live grants and payment outcomes.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Checkpoint {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The author; its bank signs.
+    /// The author whose log is described. Its home bank signs the checkpoint.
     pub author: AuthorId,
-    /// The certificate that names the signing key.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// Ascending with every checkpoint of this author, from 1.
+    /// The checkpoint's number, which starts at 1 and increases with each checkpoint of the author.
     pub number: u32,
-    /// The bank's epoch at signing.
+    /// The bank's epoch (bulletin number) at signing.
     pub epoch: u32,
-    /// The last sequence number that relays carry; at most one window beyond the frontier.
+    /// Highest sequence number that relays carry, at most [`CARRY_WINDOW`] beyond the frontier.
     pub carry_to: u32,
-    /// Keys the tags of [`Checkpoint::names`], fresh for every checkpoint.
+    /// Salt for the tags in [`Checkpoint::names`], fresh for every checkpoint. Its last four bytes
+    /// may hold a marker: see [`marked`] and [`marked_lacking`].
     pub salt: [u8; 16],
-    /// The frontier; none while nothing is decided.
+    /// The last entry decided along with all its predecessors, or `None` if there is none yet.
     pub frontier: Option<Frontier>,
     /// The live grants, by strictly ascending serial.
     pub live: List<LiveGrant, LIVE_SERIALS_MAX>,
-    /// Outcomes, strictly ascending.
+    /// Outcomes of individual entries, strictly ascending by sequence number and tag.
     pub names: List<Name, NAMES_MAX>,
 }
 
-/// What the salt of a complete checkpoint ends with.
+/// Salt suffix that marks a checkpoint as complete.
 const COMPLETE: [u8; 4] = *b"full";
 
-/// What the salt ends with while the bank lacks entries that books before these had decided.
+/// Salt suffix that marks a bank as having lost decided entries in a restore.
 const LACKING: [u8; 4] = *b"lost";
 
-/// The salt of a checkpoint made of random bytes. It ends with a mark if the checkpoint is complete
-/// ([`Checkpoint::is_complete`]), and in no other case.
+/// Builds a checkpoint salt from random bytes. The salt ends with the marker that
+/// [`Checkpoint::is_complete`] tests if and only if `is_complete` is true.
 pub fn marked(random: [u8; 16], is_complete: bool) -> [u8; 16] {
     let mut salt = random;
     if is_complete {
@@ -112,21 +114,21 @@ pub fn marked(random: [u8; 16], is_complete: bool) -> [u8; 16] {
     salt
 }
 
-/// The salt of a checkpoint with which a bank asks for entries that it has lost
-/// ([`Checkpoint::asks_for`]).
+/// Builds a checkpoint salt that asks nodes to resend entries that the bank has lost. See
+/// [`Checkpoint::asks_for`].
 pub fn marked_lacking(random: [u8; 16]) -> [u8; 16] {
     let mut salt = random;
     salt[12..].copy_from_slice(&LACKING);
     salt
 }
 
-/// The tag under which a checkpoint with `salt` names the entry whose header hash is `hash`.
+/// Returns the tag that identifies the entry with id `hash` in a checkpoint with this `salt`.
 pub fn tag(salt: &[u8; 16], hash: &Hash) -> [u8; 16] {
     tags(*salt)(hash)
 }
 
-/// [`tag`] for many entries: a checkpoint names the last 64 at least, and half of the work is the same
-/// for all of them.
+/// Returns a function that computes [`tag()`] for many entries. It derives the hash context only
+/// once, which halves the work.
 pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
     let context = hash_derive_key_context("hundi v1 checkpoint name");
     move |hash| {
@@ -139,31 +141,34 @@ pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
 }
 
 impl Checkpoint {
-    /// The first sequence number that is not decided.
+    /// Returns the first sequence number after the frontier, or 0 if there is no frontier.
     pub fn undecided_from(&self) -> u32 {
         self.frontier.map_or(0, |frontier| frontier.sequence.saturating_add(1))
     }
 
-    /// Whether its silence can be relied on: it names every payment that was decided under a grant
-    /// whose claims go on, and states a grant that the log has ended as used up. Earlier releases of
-    /// the gateway name the last 64 entries only, and state the total at which a grant ended.
+    /// Returns whether the checkpoint is exhaustive, so that the absence of an entry is meaningful.
+    ///
+    /// A complete checkpoint lists every decided payment whose grant is still in its claim period,
+    /// and reports an ended grant as fully spent. Earlier gateway releases list only the last 64
+    /// entries, and report the total at which a grant ended.
     pub fn is_complete(&self) -> bool {
         self.salt.ends_with(&COMPLETE)
     }
 
-    /// Whether a bank that once decided an entry asks for it again. It has lost the entry if it does not
-    /// name it, and either leaves it undecided or says that something is lost.
+    /// Returns whether the bank has lost an entry that it once decided, and needs it resent. That
+    /// is so if the checkpoint omits the entry, and either leaves it undecided or has the "lost"
+    /// marker.
     pub fn asks_for(&self, sequence: u32, hash: &Hash) -> bool {
         let is_lacking = self.salt.ends_with(&LACKING);
         (is_lacking || sequence >= self.undecided_from()) && self.outcome(sequence, hash).is_none()
     }
 
-    /// `spent_total` at the frontier under a serial: nothing under one that is not listed.
+    /// Returns the `spent_total` of grant `serial` at the frontier, or zero if it is not listed.
     pub fn total(&self, serial: Serial) -> Amount {
         self.live(serial).map_or(Amount::ZERO, |live| live.total)
     }
 
-    /// Whether the bank has decided another entry than the one with that hash at a sequence number.
+    /// Returns whether the bank decided an entry other than `hash` at this sequence number.
     fn has_other(&self, sequence: u32, hash: &Hash) -> bool {
         match self.frontier.filter(|frontier| frontier.sequence == sequence) {
             Some(frontier) => frontier.hash != *hash,
@@ -175,18 +180,18 @@ impl Checkpoint {
         }
     }
 
-    /// Whether the bank has decided another money entry where this one stands, or before it: one of
-    /// the two contradicts the author's log.
+    /// Returns whether the bank decided a different money entry in the position of this claim or of
+    /// its predecessor. If so, the author has signed conflicting entries.
     pub fn contradicts(&self, claim: &Claim) -> bool {
         let before = claim.sequence().checked_sub(1).zip(claim.position.previous());
         self.has_other(claim.sequence(), &claim.id)
             || before.is_some_and(|(sequence, previous)| self.has_other(sequence, &previous))
     }
 
-    /// Whether a money entry that is not named may be one that the bank has never seen, although it
-    /// has decided that sequence number: evidence, because a log has one entry for each.
+    /// Returns whether a money entry that the checkpoint does not list may be unknown to the bank,
+    /// although its sequence number is decided. Such an entry is evidence of a double spend.
     pub fn disputes(&self, claim: &Claim) -> bool {
-        // On the way to the frontier totals only ascend.
+        // Totals only increase up to the frontier, so no decided entry exceeds the frontier's.
         let spends = claim.start < claim.spent_total;
         let is_beyond = claim.spent_total > self.total(claim.serial);
         claim.sequence() < self.undecided_from()
@@ -194,7 +199,7 @@ impl Checkpoint {
                 || spends && (is_beyond || self.is_complete()))
     }
 
-    /// The outcome that this checkpoint names for the entry, if it names it.
+    /// Returns the outcome of the entry with this sequence number and id, if it is listed.
     pub fn outcome(&self, sequence: u32, hash: &Hash) -> Option<Outcome> {
         let from = self.names.partition_point(|name| name.sequence < sequence);
         let named = self.names.get(from..)?.iter().take_while(|name| name.sequence == sequence);
@@ -207,13 +212,13 @@ impl Checkpoint {
         None
     }
 
-    /// Where the grant of that serial stood at the frontier, if it is live.
+    /// Returns the totals of grant `serial`, if it is live.
     pub fn live(&self, serial: Serial) -> Option<&LiveGrant> {
         self.live.binary_search_by_key(&serial, |live| live.serial).ok().map(|at| &self.live[at])
     }
 
-    /// How many sequence numbers beyond the frontier and below `sequence` no name calls settled:
-    /// the unsettled entries that stand before an entry with that number.
+    /// Returns the number of unsettled entries before `sequence`: the sequence numbers between the
+    /// frontier and `sequence` that are not listed as settled.
     pub fn unsettled_before(&self, sequence: u32) -> u32 {
         let from = self.undecided_from();
         let mut settled = 0;
@@ -221,7 +226,7 @@ impl Checkpoint {
         for name in self.names.iter().filter(|name| {
             (from..sequence).contains(&name.sequence) && name.outcome == Outcome::Settled
         }) {
-            // Two names at one number (a contradiction) fill one place.
+            // Two conflicting entries with the same sequence number count once.
             if last.replace(name.sequence) != Some(name.sequence) {
                 settled += 1;
             }
@@ -236,7 +241,7 @@ impl Record for Checkpoint {
     fn check(&self) -> Result<(), DecodeError> {
         rule(self.version == VERSION, "version")?;
         rule(self.number > 0, "checkpoints are numbered from 1")?;
-        // At most CARRY_WINDOW sequence numbers that are undecided and carried.
+        // Relays carry at most `CARRY_WINDOW` undecided sequence numbers.
         let last = self
             .frontier
             .map_or(CARRY_WINDOW - 1, |frontier| frontier.sequence.saturating_add(CARRY_WINDOW));

@@ -10,43 +10,43 @@ use crate::limits::CLEARED_AT_ONCE_MAX;
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// What stands before a clearing in a file, where an item has its tag. No item has this one.
+/// Type tag that precedes a clearing in a file. It differs from every item tag.
 pub const CLEARING_TAG: u8 = 128;
 
-/// A payment that has settled.
+/// A settled payment in an interbank clearing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ClearedPayment {
-    /// The entry.
+    /// The id of the payment entry.
     pub entry: Hash,
-    /// Whom it pays: an author of the bank that gets the clearing.
+    /// Signing key of the payee, a customer of the creditor bank.
     pub payee: PublicKey,
-    /// How much, above zero.
+    /// The amount owed, above zero.
     pub amount: Amount,
 }
 
-/// Payments for which one bank owes another, in one currency.
+/// A signed batch of payments that one bank owes another, in one currency.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Clearing {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The bank that owes, and signs.
+    /// The debtor bank, which signs the clearing.
     pub bank: BankNumber,
-    /// The certificate that names the signing key.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// The bank's epoch at signing.
+    /// The debtor bank's epoch (bulletin number) at signing.
     pub epoch: u32,
-    /// The bank that is owed.
+    /// The creditor bank.
     pub to: BankNumber,
-    /// Counts the clearings from this bank to that, from 1.
+    /// Sequence number among the clearings from this debtor to this creditor, from 1.
     pub number: u32,
-    /// The currency.
+    /// The currency of all the payments.
     pub currency: Currency,
-    /// By strictly ascending entry. Each entry is in one clearing.
+    /// The payments, by strictly ascending entry id. Each entry is cleared only once.
     pub payments: List<ClearedPayment, CLEARED_AT_ONCE_MAX>,
 }
 
 impl Clearing {
-    /// What is owed by it, in minor units.
+    /// Returns the total owed, in minor units.
     pub fn total(&self) -> i128 {
         self.payments.iter().map(|it| i128::from(it.amount.minor())).sum()
     }

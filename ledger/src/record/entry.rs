@@ -17,59 +17,59 @@ use borsh::{BorshDeserialize, BorshSerialize};
 const HEADER_CONTEXT: &str = "hundi v1 entry header";
 const BODY_CONTEXT: &str = "hundi v1 entry body";
 
-/// Bytes of a header without the hash of its body.
+/// Size of an encoded header without its body hash, in bytes. See [`Header::head`].
 pub const HEAD_BYTES: usize = 90;
-/// Bytes of a header.
+/// Size of an encoded header, in bytes.
 pub const HEADER_BYTES: usize = HEAD_BYTES + 32;
-/// Bytes of an entry besides its body.
+/// Size of an encoded entry without its body, in bytes.
 pub const ENTRY_OVERHEAD_BYTES: usize = HEAD_BYTES + SIGNATURE_BYTES;
 
-/// The kind of an entry. Kinds that are not named here are carried and obey their class.
+/// The type of a log entry. Unknown kinds are relayed, and follow the rules of their [`Class`].
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 pub struct Kind(pub u8);
 
 impl Kind {
-    /// Pays a payee.
+    /// A payment to a payee.
     pub const PAYMENT: Kind = Kind(1);
-    /// Returns (part of) a payment to its payer.
+    /// A full or partial refund of a payment.
     pub const REFUND: Kind = Kind(2);
-    /// Asks the bank for the next grant.
+    /// A request to the bank for the next spending grant.
     pub const GRANT_REQUEST: Kind = Kind(3);
-    /// Ends this serial: the rest of its reserve returns.
+    /// Closes a grant, which releases the rest of its reserved funds.
     pub const CLOSE: Kind = Kind(4);
     /// Reserved: an owner's consent to a delegate's payment.
     pub const APPROVAL: Kind = Kind(5);
-    /// Reserved: a change of a shared document.
+    /// Reserved: a change to a shared document.
     pub const DOCUMENT: Kind = Kind(0x81);
 
-    /// The log that entries of this kind belong to.
+    /// Returns the log to which entries of this kind belong.
     pub fn class(self) -> Class {
         if self.0 & 0x80 == 0 { Class::Money } else { Class::Document }
     }
 }
 
-/// Which of its author's two logs an entry belongs to; each has sequence numbers of its own.
+/// Identifies one of an author's two logs. Each has its own sequence numbers.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 #[borsh(use_discriminant = true)]
 #[repr(u8)]
 pub enum Class {
-    /// Payments and what belongs to them.
+    /// Payments, refunds and grant management.
     Money = 0,
-    /// Sealed document changes: the top bit of the kind is set.
+    /// Encrypted document changes. Their [`Kind`] has the top bit set.
     Document = 1,
 }
 
-/// Where an entry stands in its log. On the wire: sequence, then `previous`, which is zero exactly
-/// at sequence 0.
+/// An entry's position in its log. It is encoded as the sequence number, then `previous`, which is
+/// all zeros if and only if the sequence number is 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Position {
-    /// Sequence number 0.
+    /// The first entry, with sequence number 0.
     First,
-    /// Directly after another entry.
+    /// An entry that directly follows another.
     After {
         /// The sequence number, above 0.
         sequence: u32,
@@ -79,7 +79,7 @@ pub enum Position {
 }
 
 impl Position {
-    /// The sequence number.
+    /// Returns the sequence number.
     pub fn sequence(&self) -> u32 {
         match self {
             Position::First => 0,
@@ -87,7 +87,7 @@ impl Position {
         }
     }
 
-    /// The hash of the preceding header, if there is one.
+    /// Returns the hash of the preceding header, or `None` for the first entry.
     pub fn previous(&self) -> Option<Hash> {
         match self {
             Position::First => None,
@@ -118,54 +118,54 @@ impl BorshDeserialize for Position {
 /// The public, signed part of an entry.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Header {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// What it does.
+    /// The type of the entry.
     pub kind: Kind,
-    /// Who signs it.
+    /// The device that signs the entry.
     pub author: AuthorId,
-    /// Where it stands in the author's log.
+    /// Sequence number and hash link to the preceding entry.
     pub position: Position,
-    /// When it was signed by the author's clock, Unix seconds; advisory.
+    /// Signing time by the author's clock, in Unix seconds. It is advisory only.
     pub time: u32,
-    /// The grant it is under.
+    /// Serial number of the grant under which the entry is signed.
     pub serial: Serial,
-    /// What it promises; 0 unless it spends.
+    /// The amount that this entry spends, or 0.
     pub amount: Amount,
-    /// What this grant has promised so far, this entry included.
+    /// Running total spent under the grant, including this entry.
     pub spent_total: Amount,
-    /// [`body_hash`] of the sealed body.
+    /// The [`body_hash`] of the encrypted body.
     pub body_hash: Hash,
 }
 
 impl Header {
-    /// The header's hash: the id of the entry.
+    /// Returns the hash of the header, which is the entry's id.
     pub fn id(&self, network: &NetworkId) -> Hash {
         hash_in(HEADER_CONTEXT, network, &[&codec::encode(self)])
     }
 
-    /// The encoding without the body hash, which the sealed body is bound to.
+    /// Returns the encoded header without the body hash. Encryption binds the body to these bytes.
     pub fn head(&self) -> [u8; HEAD_BYTES] {
         let mut head = [0; HEAD_BYTES];
         head.copy_from_slice(&codec::encode(self)[..HEAD_BYTES]);
         head
     }
 
-    /// The sequence number.
+    /// Returns the entry's sequence number.
     pub fn sequence(&self) -> u32 {
         self.position.sequence()
     }
 
-    /// Where its interval starts: `spent_total` − `amount`.
+    /// Returns the total spent under the grant before this entry: `spent_total` − `amount`.
     pub fn start(&self) -> Amount {
-        // `check` refuses an amount above the total.
+        // `check` rejects an amount above the total, so valid headers cannot underflow.
         self.spent_total.sub(self.amount).unwrap_or(Amount::ZERO)
     }
 
-    /// The rules that one header keeps, whatever other headers say.
+    /// Validates the header's fields, independently of other headers.
     ///
     /// # Errors
-    /// The rule that is broken.
+    /// Returns [`DecodeError::Rule`] with the violated rule.
     pub fn check(&self) -> Result<(), DecodeError> {
         rule(self.version == VERSION, "version")?;
         rule(self.amount <= self.spent_total, "an interval starts at 0 or above")?;
@@ -185,34 +185,34 @@ impl Header {
     }
 }
 
-/// The hash of a sealed body, as the header names it.
+/// Returns the hash of an encrypted body, for [`Header::body_hash`].
 pub fn body_hash(network: &NetworkId, body: &[u8]) -> Hash {
     hash_in(BODY_CONTEXT, network, &[body])
 }
 
-/// A header with its signature and without its body: the form in which a payment message carries
-/// the previous header.
+/// A header and its signature, without the body. A payment offer carries the preceding entry in
+/// this form.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedHeader {
-    /// The header.
+    /// The entry's header.
     pub header: Header,
     /// The author's signature over the header's hash.
     pub signature: Signature,
 }
 
 impl SignedHeader {
-    /// Checks the header's own rules and the signature.
+    /// Validates the header and verifies the author's signature.
     ///
     /// # Errors
-    /// When either does not hold.
+    /// Returns a [`VerifyHeaderError`] if either check fails.
     pub fn verify(self, network: &NetworkId) -> Result<Verified<Self>, VerifyHeaderError> {
         self.verify_with(network, &mut Verifier::default())
     }
 
-    /// [`SignedHeader::verify`] with a verifier that is used for many: the verdict is the same.
+    /// Like [`SignedHeader::verify`], but reuses a [`Verifier`], which is faster for many headers.
     ///
     /// # Errors
-    /// When either does not hold.
+    /// Returns a [`VerifyHeaderError`] if the header or its signature is invalid.
     pub fn verify_with(
         self,
         network: &NetworkId,
@@ -224,19 +224,19 @@ impl SignedHeader {
     }
 }
 
-/// Why a header is not taken. Always final for these bytes.
+/// The reason why a signed header is rejected. Retrying cannot succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VerifyHeaderError {
-    /// Breaks a rule.
+    /// The header violates a validation rule.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// Not signed by its author in this network.
+    /// The header's author did not sign it in this network.
     #[error(transparent)]
     Signature(#[from] SignatureError),
 }
 
-/// An entry with its id: well formed, its body the one that the header names, its signature not
-/// yet verified.
+/// A well-formed log entry: header, signature and the body that the header commits to. The
+/// signature is trusted only once the entry is wrapped in [`Verified`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     id: Hash,
@@ -246,17 +246,17 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Decodes an entry: head, signature, body to the end.
+    /// Decodes an entry without verifying its signature.
     ///
     /// # Errors
-    /// When the bytes are not the one encoding of a well-formed entry.
+    /// Returns a [`DecodeError`] if `bytes` is not the canonical encoding of a well-formed entry.
     pub fn decode(network: &NetworkId, bytes: &[u8]) -> Result<Self, DecodeError> {
         let (id, header, signature, body) = parts(network, bytes)?;
         Ok(Self { id, header, signature, body: body.to_vec() })
     }
 
-    /// What an entry claims that this node has stored, and whose it is: [`Entry::decode`] without
-    /// the body, for whoever reads many.
+    /// Decodes only the author and claim of a stored entry. Unlike [`Entry::decode`], it does not
+    /// copy the body, which speeds up bulk loading.
     pub(crate) fn stored_claim(
         network: &NetworkId,
         bytes: &[u8],
@@ -265,10 +265,11 @@ impl Entry {
         Ok((header.author, Claim::of(&header, id)))
     }
 
-    /// Signs a drafted header and its body.
+    /// Signs a drafted header and attaches its body.
     ///
     /// # Errors
-    /// When the header breaks a rule or does not name this body: nothing is signed then.
+    /// Returns a [`DecodeError`], without signing, if the entry violates a rule, `body_hash` does
+    /// not match `body`, or `key` is not the author's.
     pub fn sign(
         network: &NetworkId,
         header: Header,
@@ -282,7 +283,7 @@ impl Entry {
         Ok(Verified(Self { id, signature: key.sign(&id), header, body }))
     }
 
-    /// The bytes: head, signature, body.
+    /// Returns the encoded entry: the header without its body hash, the signature, then the body.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(ENTRY_OVERHEAD_BYTES + self.body.len());
         self.encode_to(&mut bytes);
@@ -298,25 +299,25 @@ impl Entry {
     /// Verifies the author's signature.
     ///
     /// # Errors
-    /// When the author did not sign this header in this network.
+    /// Returns [`SignatureError`] if the author did not sign this header in this network.
     pub fn verify(self) -> Result<Verified<Self>, SignatureError> {
         self.verify_with(&mut Verifier::default())
     }
 
-    /// [`Entry::verify`] with a verifier that is used for many: the verdict is the same.
+    /// Like [`Entry::verify`], but reuses a [`Verifier`], which is faster for many entries.
     ///
     /// # Errors
-    /// When the author did not sign this header in this network.
+    /// Returns [`SignatureError`] if the author did not sign this header in this network.
     pub fn verify_with(self, verifier: &mut Verifier) -> Result<Verified<Self>, SignatureError> {
         verifier.verify(&self.header.author.key, &self.id, &self.signature)?;
         Ok(Verified(self))
     }
 
-    /// Verifies many entries as one batch, whose verdict is by construction the same as that of
-    /// [`Entry::verify`]. `seed` as for [`crate::sign::verify_batch`].
+    /// Verifies many entries as one batch, with the same result as [`Entry::verify`] on each. See
+    /// [`crate::sign::verify_batch`] for `seed`.
     ///
     /// # Errors
-    /// When any of them does not verify; which one, only single verification tells.
+    /// Returns all the entries if any signature is invalid. Verify them individually to find which.
     pub fn verify_all(
         entries: Vec<Self>,
         seed: [u8; 32],
@@ -332,34 +333,33 @@ impl Entry {
         }
     }
 
-    /// The hash of the header.
+    /// Returns the entry's id: the hash of its header.
     pub fn id(&self) -> Hash {
         self.id
     }
 
-    /// The header.
+    /// Returns the public header.
     pub fn header(&self) -> &Header {
         &self.header
     }
 
-    /// The author's signature.
+    /// Returns the author's signature over the entry's id.
     pub fn signature(&self) -> Signature {
         self.signature
     }
 
-    /// The sealed body.
+    /// Returns the encrypted body. See [`crate::seal`] to decrypt it.
     pub fn body(&self) -> &[u8] {
         &self.body
     }
 
-    /// The header and signature without the body.
+    /// Returns the header and signature, without the body.
     pub fn signed_header(&self) -> SignedHeader {
         SignedHeader { header: self.header.clone(), signature: self.signature }
     }
 }
 
-/// Id, header, signature and body of an entry's bytes, if they are the one encoding of a
-/// well-formed entry.
+/// Decodes and validates an entry, returning its id, header, signature and borrowed body.
 fn parts<'a>(
     network: &NetworkId,
     bytes: &'a [u8],

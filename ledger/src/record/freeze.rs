@@ -7,31 +7,31 @@ use crate::codec::DecodeError;
 use crate::id::{AuthorId, BankNumber};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Why an author is frozen. One byte on the wire.
+/// The reason why a bank froze an author, encoded as one byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 #[borsh(use_discriminant = true)]
 #[repr(u8)]
 pub enum FreezeReason {
-    /// A proof of contradiction.
+    /// The author signed contradictory entries (a double spend).
     Contradiction = 1,
-    /// Reported lost or stolen.
+    /// The device was reported lost or stolen.
     Lost = 2,
-    /// The bank's decision.
+    /// The bank blocked the author at its own discretion.
     Decision = 3,
 }
 
-/// A home bank's freeze of an author.
+/// A home bank's signed notice that payees must refuse an author's payments.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Freeze {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The author; its bank signs.
+    /// The blocked author. Its home bank signs the freeze.
     pub author: AuthorId,
-    /// The certificate that names the signing key.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// The bank's epoch at signing.
+    /// The bank's epoch (bulletin number) at signing.
     pub epoch: u32,
-    /// Why.
+    /// The reason for the freeze.
     pub reason: FreezeReason,
 }
 

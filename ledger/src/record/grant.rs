@@ -8,99 +8,109 @@ use crate::limits::{CARRY_WINDOW, HALF_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX, 
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Bit of [`Grant::flags`]: a bearer grant (voucher, code, token), whose key may be known to more
-/// than one holder: no guarantee, only payments, and an offline verdict on it is unsure.
+/// Bit of [`Grant::flags`] that marks a bearer grant (voucher, code or token), whose key may have
+/// several holders. Such a grant has no bank guarantee and allows only payments, and a payee cannot
+/// be certain of them offline.
 pub const FLAG_BEARER: u8 = 1;
 
 /// The display name in the enrolment grant of a delegate key. It must never change.
 pub const DELEGATE_MARK: &str = "delegate key";
 
-/// What may be paid under a grant, as far as a payee can check it offline.
+/// A grant's restrictions on payees and spending categories, which a payee can check offline.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Policy {
-    /// The only payees allowed, ascending; empty allows all.
+    /// Allowed payees, in ascending order. An empty list allows all.
     pub payees: List<AuthorId, POLICY_LIST_MAX>,
-    /// The only categories allowed, ascending; empty allows all.
+    /// Allowed spending categories, in ascending order. An empty list allows all.
     pub categories: List<u8, POLICY_LIST_MAX>,
 }
 
-/// A bank's grant to an author.
+/// A bank's signed authorisation for one author to spend offline, up to a limit and until an
+/// expiry.
+///
+/// The grant with serial 0 is the *enrolment grant*, which certifies the author's keys and allows
+/// no spending.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Grant {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The author; its bank signs.
+    /// The authorised device. Its home bank signs the grant.
     pub author: AuthorId,
-    /// The certificate that names the signing key.
+    /// Number of the bank certificate for the signing key.
     pub certificate: u16,
-    /// The bank's epoch at signing.
+    /// The bank's epoch (bulletin number) at signing.
     pub epoch: u32,
-    /// The author's X25519 key: seals what it pays, opens what it is paid.
+    /// The author's X25519 key, used to encrypt outgoing payments and decrypt incoming ones.
     pub author_sealing: SealingKey,
     /// The bank's X25519 key for entries under this grant.
     pub bank_sealing: SealingKey,
-    /// Serial within the author; 0 is the enrolment grant.
+    /// Serial number among the author's grants. 0 is the enrolment grant.
     pub serial: Serial,
-    /// The author's one currency.
+    /// The currency of all amounts. Each author has only one.
     pub currency: Currency,
     /// [`FLAG_BEARER`] or 0.
     pub flags: u8,
-    /// What may be promised in all.
+    /// Maximum total spending under the grant.
     pub limit: Amount,
-    /// What one payment may promise.
+    /// Maximum amount of one payment.
     pub cap: Amount,
-    /// What the bank pays beyond the reserve in a contradiction, at most.
+    /// Maximum that the bank pays beyond the reserved funds if the author double-spends.
     pub guarantee: Amount,
-    /// In force from, Unix seconds.
+    /// Start of validity, in Unix seconds.
     pub not_before: u32,
-    /// Payees refuse after it, Unix seconds.
+    /// Time after which payees refuse payments under the grant, in Unix seconds.
     pub expiry: u32,
-    /// The bank honours what reaches it before, Unix seconds by its own clock.
+    /// Deadline for payments to reach the bank, in Unix seconds by the bank's clock.
     pub claim_until: u32,
     /// The first sequence number under this grant.
     pub first_sequence: u32,
-    /// The last sequence number that relays carry, until a checkpoint raises it.
+    /// Highest sequence number that relays carry, until a checkpoint raises it.
     pub carry_to: u32,
-    /// Unsettled entries that may stand before a payment: payees want fewer.
+    /// Payees accept a payment only if fewer than this many unsettled entries precede it.
     pub unsettled_max: u8,
-    /// Percent that each unsettled entry takes off what may be accepted offline.
+    /// Percentage of `limit` by which each unsettled entry lowers the largest acceptable payment.
+    /// See [`Grant::offline_cap`].
     pub penalty_percent: u8,
-    /// Percent that the penalty always leaves.
+    /// Percentage of `limit` that remains acceptable however many entries are unsettled.
     pub penalty_floor_percent: u8,
-    /// Terms on payees and categories, if any.
+    /// Restrictions on payees and categories, if any.
     pub policy: Option<Policy>,
-    /// The owner's verified name, in a [card](Grant::is_card) or a grant of an earlier release.
+    /// The owner's verified name, in a [name card](Grant::is_card) or an earlier release's grant.
     pub display_name: Option<Text<NAME_BYTES_MAX>>,
 }
 
 impl Grant {
-    /// What a payee may accept offline when `unsettled` entries stand before the payment, limits
-    /// on the interval aside: min(cap, limit × max(100 − n × penalty, floor) / 100).
+    /// Returns the largest payment that a payee may accept offline after `unsettled` unsettled
+    /// entries, ignoring how much of the limit is already spent.
+    ///
+    /// The result is `min(cap, limit × max(100 − unsettled × penalty, floor) / 100)`.
     pub fn offline_cap(&self, unsettled: u32) -> Amount {
         let taken = unsettled.saturating_mul(u32::from(self.penalty_percent)).min(100);
         let left = u8::try_from(100 - taken).unwrap_or(0).max(self.penalty_floor_percent);
         self.cap.min(self.limit.percent(left))
     }
 
-    /// Whether it is one half of a standing limit, which its author renews by itself: it is known by its length.
+    /// Returns whether this is one of the two auto-renewing grants (halves) that make up an offline
+    /// limit. They are recognised by their exact duration.
     pub fn is_half(&self) -> bool {
         let length = self.expiry.saturating_sub(self.not_before);
         length == HALF_SECONDS || LONG_HALF_DAYS.map(Self::half_seconds).any(|it| it == length)
     }
 
-    /// How long a half lasts that is granted for so many days.
+    /// Returns the duration, in seconds, of an auto-renewing grant issued for `days` days. Values
+    /// outside [`LONG_HALF_DAYS`] give [`HALF_SECONDS`].
     pub fn half_seconds(days: u8) -> u32 {
         if LONG_HALF_DAYS.contains(&days) { u32::from(days) * 24 * 3_600 - 1 } else { HALF_SECONDS }
     }
 
-    /// Whether this is a *card*: a grant that carries only its author's verified name. A card has
-    /// always lapsed, so nodes of every release can verify it and none relays it.
+    /// Returns whether this is a *card*: a grant that carries only its author's verified name. A
+    /// card is already expired, so nodes of every release can verify it and none relays it.
     pub fn is_card(&self) -> bool {
         self.serial == Serial(u16::MAX) && self.claim_until == 0
     }
 
-    /// The card of this grant's author, to be signed under `certificate` in `epoch`. A card without
-    /// a name withdraws earlier ones.
+    /// Returns an unsigned name card for this grant's author, to be signed under `certificate` in
+    /// `epoch`. A card without a name withdraws earlier ones.
     #[must_use]
     pub fn card(&self, certificate: u16, epoch: u32, name: Option<Text<NAME_BYTES_MAX>>) -> Self {
         Self {
@@ -125,14 +135,15 @@ impl Grant {
         }
     }
 
-    /// Whether this grant reveals a customer's name. [`DELEGATE_MARK`] is not one.
+    /// Returns whether the grant reveals a customer's name. [`DELEGATE_MARK`] does not count.
     pub fn is_named(&self) -> bool {
         let is_mark = |name| self.serial == Serial::ENROLMENT && name == DELEGATE_MARK;
         self.display_name.as_deref().is_some_and(|name| !is_mark(name))
     }
 
-    /// Whether this grant would publish a name for ever, so that no replica holds it: a card, or the
-    /// named enrolment of a terminal, whose signing key is the hash of its sealing key.
+    /// Returns whether replicas must not store this grant, because it would publish a name
+    /// permanently. This applies to name cards, and to the named enrolment grant of a terminal,
+    /// whose signing key is the hash of its sealing key.
     pub fn is_private(&self) -> bool {
         let is_terminal = || {
             let key = blake3::derive_key("hundi 2026 terminal signing key", &self.author_sealing.0);
@@ -141,7 +152,7 @@ impl Grant {
         self.is_card() || self.serial == Serial::ENROLMENT && self.is_named() && is_terminal()
     }
 
-    /// Whether this is a bearer grant.
+    /// Returns whether [`FLAG_BEARER`] is set.
     pub fn is_bearer(&self) -> bool {
         self.flags & FLAG_BEARER != 0
     }
@@ -196,7 +207,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::id::PublicKey;
 
-    /// A grant that keeps all rules, for tests to change.
+    /// Returns a valid grant for tests to modify.
     pub(crate) fn sample() -> Grant {
         let amount = |minor| Amount::new(minor).unwrap();
         Grant {

@@ -17,45 +17,46 @@ use alloc::vec::Vec;
 
 const TAG_ENTRY: u8 = 7;
 const TAG_RECEIPT: u8 = 8;
-/// Room that most items need: a payment with a short memo has 282 bytes.
+/// Initial buffer capacity, enough for most items. A payment with a short memo takes 282 bytes.
 const USUAL_BYTES: usize = 288;
 
-/// Any record, decoded and not yet verified.
+/// A decoded but unverified record of any type. Verify it with [`crate::trust::Trust`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(clippy::large_enum_variant)] // Short-lived: decoded, verified, applied.
 pub enum Item {
-    /// Tag 1.
+    /// A bank's certificate for an online key (tag 1).
     Certificate(Signed<Certificate>),
-    /// Tag 2.
+    /// A bank's authorisation for an author to spend offline (tag 2).
     Grant(Signed<Grant>),
-    /// Tag 3.
+    /// A bank's statement of an author's settlement outcomes (tag 3).
     Checkpoint(Signed<Checkpoint>),
-    /// Tag 4.
+    /// A bank's notice that blocks an author (tag 4).
     Freeze(Signed<Freeze>),
-    /// Tag 5.
+    /// A bank's signed time and freeze digest (tag 5).
     Bulletin(Signed<Bulletin>),
-    /// Tag 6.
+    /// A double-spend proof (tag 6).
     Proof(Proof),
-    /// Tag 7.
+    /// An entry of an author's log (tag 7).
     Entry(Entry),
-    /// Tag 8.
+    /// A payee's acceptance or refusal of a payment (tag 8).
     Receipt(Signed<Receipt>),
 }
 
-/// Whom a record is about: the unit of the core's digest.
+/// The bank or author that a record is about. Replicas digest and synchronise state per subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
-    /// A bank: its certificates and bulletin.
+    /// A bank, the subject of its certificates and bulletin.
     Bank(BankNumber),
-    /// An author: grants, checkpoint, freeze, proof, entries.
+    /// An author, the subject of its grants, checkpoint, freeze, double-spend proof and entries.
     Author(AuthorId),
 }
 
 impl Item {
-    /// Decodes an item.
+    /// Decodes an item without verifying its signatures.
     ///
     /// # Errors
-    /// When the bytes are not the one encoding of a well-formed record of a known tag.
+    /// Returns a [`DecodeError`] if the tag is unknown, or the rest is not the canonical encoding
+    /// of a well-formed record.
     pub fn decode(network: &NetworkId, bytes: &[u8]) -> Result<Self, DecodeError> {
         if bytes.len() > ITEM_BYTES_MAX {
             return Err(DecodeError::TooLong);
@@ -74,17 +75,17 @@ impl Item {
         })
     }
 
-    /// Whether the bytes are those of a receipt, by their tag.
+    /// Returns whether an encoded item has the receipt tag.
     pub(crate) fn is_receipt(bytes: &[u8]) -> bool {
         bytes.first() == Some(&TAG_RECEIPT)
     }
 
-    /// The bytes behind the tag, if the tag is that of an entry.
+    /// Returns the bytes after the tag if the encoded item is an entry.
     pub(crate) fn as_entry(bytes: &[u8]) -> Option<&[u8]> {
         bytes.strip_prefix(&[TAG_ENTRY])
     }
 
-    /// The tag and the record's bytes.
+    /// Returns the tag byte, followed by the encoded record.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(USUAL_BYTES);
         bytes.push(self.tag());
@@ -114,7 +115,7 @@ impl Item {
         }
     }
 
-    /// The id of the record: the hash of what is signed, without signatures.
+    /// Returns the record's id: the hash of its signed content, excluding signatures.
     pub fn id(&self) -> Hash {
         match self {
             Item::Certificate(record) => record.id(),
@@ -128,7 +129,7 @@ impl Item {
         }
     }
 
-    /// Whom the record is about; for a receipt, its signer.
+    /// Returns the bank or author that the record is about. For a receipt, this is its signer.
     pub fn subject(&self) -> Subject {
         match self {
             Item::Certificate(record) => Subject::Bank(record.bank),

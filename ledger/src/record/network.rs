@@ -10,36 +10,36 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 const CONTEXT: &str = "hundi v1 network";
-/// A full list of banks with the longest names, and room for the rest.
+/// Maximum size of a genesis file: a full bank list with the longest names, plus the other fields.
 const BYTES_MAX: usize = BANKS_MAX * (2 + 32 + 1 + NAME_BYTES_MAX) + 128;
 
-/// One bank of a network.
+/// A member bank of a network.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Bank {
-    /// Its number, unique in the network.
+    /// The bank's number, unique in the network.
     pub number: BankNumber,
-    /// Its offline root key, which signs its certificates and nothing else.
+    /// The bank's offline root key, which signs only certificates.
     pub root: PublicKey,
-    /// Its name, for people.
+    /// The bank's display name.
     pub name: Text<NAME_BYTES_MAX>,
 }
 
-/// The definition of a network.
+/// The contents of a genesis file: a network's member banks and time parameters.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Definition {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// Its name, for people.
+    /// The network's display name.
     pub name: Text<NAME_BYTES_MAX>,
-    /// When bank time starts, Unix seconds.
+    /// Bank time at epoch 0, in Unix seconds.
     pub start: u32,
-    /// Seconds that one epoch may advance bank time at most.
+    /// Maximum advance of bank time per epoch (bulletin), in seconds.
     pub epoch_seconds: u32,
     /// The banks, by strictly ascending number.
     pub banks: List<Bank, BANKS_MAX>,
 }
 
-/// A network definition with its id.
+/// A validated network definition and its id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Network {
     id: NetworkId,
@@ -47,10 +47,11 @@ pub struct Network {
 }
 
 impl Network {
-    /// The network of a definition.
+    /// Validates a definition and computes its network id.
     ///
     /// # Errors
-    /// When the definition breaks a rule: no bank, banks out of order, an epoch of no length.
+    /// Returns [`DecodeError::Rule`] if the version is wrong, `epoch_seconds` is 0, or `banks` is
+    /// empty or not strictly ascending.
     pub fn new(definition: Definition) -> Result<Self, DecodeError> {
         rule(definition.version == VERSION, "version")?;
         rule(definition.epoch_seconds > 0, "epoch length must be positive")?;
@@ -62,31 +63,31 @@ impl Network {
         Ok(Self { id: NetworkId(*hasher.finalize().as_bytes()), definition })
     }
 
-    /// Reads a genesis file.
+    /// Decodes and validates a genesis file.
     ///
     /// # Errors
-    /// When the bytes are not the one encoding of a network definition.
+    /// Returns a [`DecodeError`] if `bytes` is not the canonical encoding of a valid definition.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         check_version(bytes)?;
         Self::new(codec::decode(bytes, BYTES_MAX)?)
     }
 
-    /// The bytes of the genesis file.
+    /// Returns the contents of the genesis file.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(&self.definition)
     }
 
-    /// The network id.
+    /// Returns the network id: the hash of the definition.
     pub fn id(&self) -> NetworkId {
         self.id
     }
 
-    /// The definition.
+    /// Returns the network's definition.
     pub fn definition(&self) -> &Definition {
         &self.definition
     }
 
-    /// The bank of that number, if there is one.
+    /// Returns the member bank with this number, if any.
     pub fn bank(&self, number: BankNumber) -> Option<&Bank> {
         let banks = &self.definition.banks;
         banks.binary_search_by_key(&number, |bank| bank.number).ok().map(|at| &banks[at])

@@ -14,28 +14,30 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 const CONTEXT: &str = "hundi v1 proof";
-/// Bytes of a proof: version and author once, and twice what differs.
+/// Size of an encoded proof, in bytes: the shared version and author, then the remaining fields and
+/// signature of each header.
 pub const PROOF_BYTES: usize = 1 + 34 + 2 * (1 + 36 + 4 + 2 + 6 + 6 + 32 + 64);
 
-/// What of a header decides whether it contradicts another: small enough to keep for every entry.
+/// The header fields that determine whether two entries contradict each other. A claim is small
+/// enough to keep in memory for every entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Claim {
-    /// The header's hash.
+    /// The entry's id (header hash).
     pub id: Hash,
-    /// The header's kind.
+    /// The entry's kind.
     pub kind: Kind,
-    /// Its place in the log.
+    /// The entry's position in its log.
     pub position: Position,
-    /// The grant.
+    /// Serial number of the grant that the entry uses.
     pub serial: Serial,
-    /// Where its interval starts.
+    /// Total spent under the grant before this entry.
     pub start: Amount,
-    /// Where its interval ends.
+    /// Total spent under the grant, including this entry.
     pub spent_total: Amount,
 }
 
 impl Claim {
-    /// What `header`, whose hash is `id`, claims.
+    /// Extracts the claim from `header`, whose hash is `id`.
     pub fn of(header: &Header, id: Hash) -> Self {
         Self {
             id,
@@ -47,12 +49,16 @@ impl Claim {
         }
     }
 
-    /// The sequence number.
+    /// Returns the entry's sequence number.
     pub fn sequence(&self) -> u32 {
         self.position.sequence()
     }
 
-    /// Whether two claims of one author cannot both be honest.
+    /// Returns whether an honest author could not have signed both entries.
+    ///
+    /// Two entries of the same log contradict each other if they share a sequence number, spend
+    /// overlapping intervals, use grants out of order or after closing them, or are adjacent but do
+    /// not chain. The caller must ensure that both have the same author.
     pub fn contradicts(&self, other: &Claim) -> bool {
         if self.kind.class() != other.kind.class() {
             return false;
@@ -72,7 +78,7 @@ impl Claim {
     }
 }
 
-/// One of the two headers of a proof: what differs, and the signature.
+/// One signed header of a proof, without the version and author that both share.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct Side {
     kind: Kind,
@@ -125,7 +131,8 @@ struct Wire {
     sides: [Side; 2],
 }
 
-/// Two headers of one author that contradict each other, in ascending order of (sequence, hash).
+/// A double-spend proof: two signed, contradictory headers by one author, in ascending order of
+/// sequence number and hash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
     wire: Wire,
@@ -134,7 +141,8 @@ pub struct Proof {
 }
 
 impl Proof {
-    /// The proof that two verified headers make, if they contradict each other.
+    /// Builds a proof from two verified headers. Returns `None` unless they have the same author
+    /// and contradict each other.
     pub fn new(
         network: &NetworkId,
         a: &Verified<SignedHeader>,
@@ -150,10 +158,11 @@ impl Proof {
         Self::from_wire(network, wire).ok().filter(|_| same_author).map(Verified)
     }
 
-    /// Decodes a proof; its signatures are not yet verified.
+    /// Decodes a proof without verifying its signatures.
     ///
     /// # Errors
-    /// When the bytes are not the one encoding of two headers that contradict each other.
+    /// Returns a [`DecodeError`] if `bytes` is not the canonical encoding of two contradictory
+    /// headers.
     pub fn decode(network: &NetworkId, bytes: &[u8]) -> Result<Self, DecodeError> {
         check_version(bytes)?;
         Self::from_wire(network, codec::decode(bytes, PROOF_BYTES)?)
@@ -170,29 +179,29 @@ impl Proof {
         let rank = |claim: &Claim| (claim.sequence(), claim.id);
         rule(rank(&claims[0]) < rank(&claims[1]), "headers of a proof in ascending order")?;
         rule(claims[0].contradicts(&claims[1]), "headers of a proof contradict each other")?;
-        // The id covers what is proven and not the signatures, of which there may be many.
+        // The id excludes the signatures, because a header can have many valid ones.
         let parts = claims.map(|claim| claim.id);
         let id = hash_in(CONTEXT, network, &[&parts[0].0, &parts[1].0]);
         Ok(Self { wire, claims, id })
     }
 
-    /// The bytes.
+    /// Returns the canonical encoding of the proof.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(&self.wire)
     }
 
-    /// Verifies both signatures.
+    /// Verifies the signatures of both headers.
     ///
     /// # Errors
-    /// When the author did not sign both headers in this network.
+    /// Returns [`SignatureError`] if the author did not sign both headers in this network.
     pub fn verify(self) -> Result<Verified<Self>, SignatureError> {
         self.verify_with(&mut Verifier::default())
     }
 
-    /// [`Proof::verify`] with a verifier that is used for many: the verdict is the same.
+    /// Like [`Proof::verify`], but reuses a [`Verifier`].
     ///
     /// # Errors
-    /// When the author did not sign both headers in this network.
+    /// Returns [`SignatureError`] if the author did not sign both headers in this network.
     pub fn verify_with(self, verifier: &mut Verifier) -> Result<Verified<Self>, SignatureError> {
         for (side, claim) in self.wire.sides.iter().zip(&self.claims) {
             verifier.verify(&self.wire.author.key, &claim.id, &side.signature)?;
@@ -200,46 +209,46 @@ impl Proof {
         Ok(Verified(self))
     }
 
-    /// The hash of what is proven.
+    /// Returns the proof's id: the hash of both header ids.
     pub fn id(&self) -> Hash {
         self.id
     }
 
-    /// Who contradicted itself.
+    /// Returns the author that signed both headers.
     pub fn author(&self) -> AuthorId {
         self.wire.author
     }
 
-    /// The class of the log in which it did.
+    /// Returns which of the author's logs contains the contradiction.
     pub fn class(&self) -> Class {
         self.claims[0].kind.class()
     }
 
-    /// What the two headers claim.
+    /// Returns the claims of the two headers.
     pub fn claims(&self) -> &[Claim; 2] {
         &self.claims
     }
 
-    /// The two headers with their signatures.
+    /// Returns the two headers with their signatures.
     pub fn headers(&self) -> [SignedHeader; 2] {
         [0, 1].map(|at| self.wire.sides[at].signed_header(self.wire.author))
     }
 }
 
 impl Verified<Proof> {
-    /// The two headers, verified because the proof is.
+    /// Returns the two headers, which were verified with the proof.
     pub fn verified_headers(&self) -> [Verified<SignedHeader>; 2] {
         self.headers().map(Verified)
     }
 }
 
 impl Verified<Entry> {
-    /// The header of a verified entry, verified without its body.
+    /// Returns the entry's verified header, without the body.
     pub fn verified_header(&self) -> Verified<SignedHeader> {
         Verified(self.signed_header())
     }
 
-    /// What the entry claims.
+    /// Returns the header fields used for double-spend detection.
     pub fn claim(&self) -> Claim {
         Claim::of(self.header(), self.id())
     }

@@ -12,62 +12,62 @@ use crate::id::{AuthorId, BankNumber, Hash, SealingKey};
 use crate::sign::{SignatureError, Verifier};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Bytes of an encoded [`Statement`].
+/// Size of an encoded [`Statement`], in bytes.
 pub const STATEMENT_BYTES: usize = 41;
 
-/// A payee's final verdict. One byte on the wire.
+/// A payee's final acceptance or refusal of a payment, encoded as one byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 #[borsh(use_discriminant = true)]
 #[repr(u8)]
 pub enum PayeeVerdict {
-    /// Accepted: everything that can be checked offline holds.
+    /// Accepted: all offline checks passed.
     Accepted = 0,
-    /// Refused: contradicts a header that the payee holds, or its author is proven.
+    /// Refused: the entry contradicts a header that the payee holds, or the payer is a proven
+    /// double spender.
     RefusedContradiction = 1,
-    /// Refused: the author is frozen.
+    /// Refused: the payer is frozen.
     RefusedFrozen = 2,
-    /// Refused: no such request is open.
+    /// Refused: the entry does not pay an open payment request.
     RefusedRequest = 3,
-    /// Refused: not what the request asked for.
+    /// Refused: the entry does not match the payment request.
     RefusedMismatch = 4,
-    /// Refused: beyond the grant's limit or its cap on one payment.
+    /// Refused: the entry exceeds the grant's limit or per-payment cap.
     RefusedLimit = 5,
-    /// Refused: against the grant's terms (policy, first sequence, checkpointed total).
+    /// Refused: the entry violates the grant's policy, first sequence number or checkpointed total.
     RefusedTerms = 6,
-    /// Refused: the person declined.
+    /// Refused: the user declined the payment.
     RefusedDeclined = 7,
 }
 
-/// What a payee states about one entry.
+/// The plaintext of a receipt: a payee's verdict on one entry, and the data it was based on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Statement {
-    /// The hash of the entry's header.
+    /// The entry's id (header hash).
     pub entry: Hash,
-    /// The verdict.
+    /// Whether the payee accepted the entry, or why it refused.
     pub verdict: PayeeVerdict,
-    /// The highest epoch of the payer's bank whose digest of freezes the payee holds in full; 0
-    /// when none.
+    /// Highest epoch of the payer's bank for which the payee holds every freeze, or 0 if none.
     pub freezes_epoch: u32,
-    /// The number of the checkpoint it checked against; 0 when none.
+    /// Number of the payer's checkpoint that the payee checked against, or 0 if none.
     pub checkpoint: u32,
 }
 
-/// A payee's receipt (or signed refusal) as it travels.
+/// A payee's acceptance or refusal in its wire form, with the [`Statement`] encrypted.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Receipt {
-    /// [`VERSION`].
+    /// Record format version, always [`VERSION`].
     pub version: u8,
-    /// The payee, who signs.
+    /// The payee, which signs the receipt.
     pub signer: AuthorId,
     /// The payee's X25519 key.
     pub signer_sealing: SealingKey,
-    /// The bank it is for: the payer's.
+    /// The payer's bank, which can decrypt the statement.
     pub payer_bank: BankNumber,
-    /// Synthetic IV and commitment to the content key.
+    /// Synthetic IV, which also commits to the entry's content key.
     pub iv: Hash,
     /// The entry's content key, wrapped for the bank.
     pub wrapped_key: [u8; 32],
-    /// The sealed [`Statement`].
+    /// The encrypted [`Statement`].
     pub sealed: [u8; STATEMENT_BYTES],
 }
 
@@ -80,10 +80,10 @@ impl Record for Receipt {
 }
 
 impl Signed<Receipt> {
-    /// Verifies the signature of the payee that it names, with a verifier that is used for many.
+    /// Verifies the signature of the receipt's `signer`.
     ///
     /// # Errors
-    /// When the payee did not sign this receipt in this network.
+    /// Returns [`SignatureError`] if the payee did not sign this receipt in this network.
     pub fn verify_with(self, verifier: &mut Verifier) -> Result<Verified<Self>, SignatureError> {
         let key = self.signer.key;
         self.verify(&key, verifier)

@@ -10,7 +10,7 @@ use alloc::boxed::Box;
 
 const LANES: usize = 1024;
 
-/// The wide sum of a set of elements. Lanes are stored little-endian, as they are hashed.
+/// An order-independent hash (LtHash) of a set of elements. The default value is the empty set.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Accumulator(Box<[[u8; 2]; LANES]>);
 
@@ -27,7 +27,7 @@ impl core::fmt::Debug for Accumulator {
 }
 
 impl Accumulator {
-    /// Takes `old` out of the set and puts `new` in.
+    /// Removes `old` from the set and inserts `new`. Either may be `None`.
     pub fn replace(&mut self, old: Option<&Hash>, new: Option<&Hash>) {
         if old == new {
             return;
@@ -51,12 +51,12 @@ impl Accumulator {
         }
     }
 
-    /// 32 bytes that name the set.
+    /// Returns a collision-resistant 32-byte digest of the set.
     pub fn digest(&self, network: &NetworkId) -> Hash {
         hash_in("hundi v1 accumulator digest", network, &[self.0.as_flattened()])
     }
 
-    /// 8 bytes that name the set under a key.
+    /// Returns an 8-byte keyed hash of the set, for comparison with a peer.
     pub fn fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         let hash = blake3::keyed_hash(key, self.0.as_flattened());
         core::array::from_fn(|at| hash.as_bytes()[at])

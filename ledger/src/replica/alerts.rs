@@ -1,6 +1,8 @@
-//! Index of live alerts. An *alert* is a freeze or double-spend proof, together with the spending
-//! grant that gives it effect. It is live until that grant lapses, so the set follows the recent
-//! freeze rate and not the bank's history.
+//! Index of live alerts.
+//!
+//! An *alert* is a freeze or double-spend proof, together with the spending grant that gives it
+//! effect. It is live until that grant expires, so the index grows with the recent freeze rate and
+//! not with the bank's history.
 
 use super::accumulator::Accumulator;
 use super::elements::{Evidence, element};
@@ -14,16 +16,16 @@ use alloc::collections::BTreeMap;
 /// The live alerts of a replica.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Alerts {
-    /// Each alert's element, by position.
+    /// Digest element of each alert, ordered by its author's position.
     elements: BTreeMap<(u64, AuthorId), Hash>,
-    /// The sum of those elements and the banks'.
+    /// Set hash of the alerts' and the banks' digest elements.
     pub(super) sum: Accumulator,
     version: u64,
 }
 
 impl Replica {
-    /// The items of an author's live alert, in the order in which a peer can apply them. Empty if
-    /// the author has none.
+    /// Returns the keys of the items in an author's live alert, in dependency order: grant, freeze,
+    /// double-spend proof. The iterator is empty if the author has no live alert.
     pub fn alert(&self, author: &AuthorId) -> impl Iterator<Item = Key> + use<> {
         let keys = self.evidence.get(author).and_then(|evidence| {
             let (_, serial) = evidence.grant?;
@@ -36,33 +38,33 @@ impl Replica {
         keys.into_iter().flatten().flatten()
     }
 
-    /// The number of live alerts.
+    /// Returns the number of frozen or double-spending authors with an unexpired spending grant.
     pub fn alerts_len(&self) -> usize {
         self.alerts.elements.len()
     }
 
-    /// A counter that rises whenever a live alert is added, changed or removed.
+    /// Returns a counter that increases whenever a live alert is added, changed or removed.
     pub fn alerts_version(&self) -> u64 {
         self.alerts.version
     }
 
-    /// The bank time after which an author's alert lapses, if it has a live one.
+    /// Returns the bank time after which an author's live alert expires, if it has one.
     pub(crate) fn alert_until(&self, author: &AuthorId) -> Option<u32> {
         Some(self.evidence.get(author)?.grant?.0)
     }
 
-    /// The position, author and element of each live alert in `range`.
+    /// Returns the position, author and digest element of each live alert in `range`.
     pub(crate) fn alerts_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         let alerts = self.alerts.elements.range(bounds(range));
         alerts.map(|((position, author), element)| (*position, author, element))
     }
 
-    /// The keyed fingerprint of the banks' records and the live alerts.
+    /// Returns a keyed fingerprint of the banks' records and the live alerts.
     pub(crate) fn alerts_fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         self.alerts.sum.fingerprint(key)
     }
 
-    /// Updates the index after an author's evidence has changed.
+    /// Updates the alert index after an author's freeze or double-spend status has changed.
     pub(super) fn index_alert(&mut self, author: AuthorId, evidence: Option<Evidence>) {
         let new = evidence.and_then(|evidence| {
             let (until, _) = evidence.grant?;

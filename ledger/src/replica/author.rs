@@ -18,10 +18,10 @@ use crate::trust::Trust;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Everything held about one author.
+/// A replica's state for one author: grants, checkpoint, freeze, double-spend proof and entries.
 #[derive(Clone, Debug, Default)]
 pub struct Author {
-    /// It lies outside the scope of this replica: what it signs goes to the cache.
+    /// Whether the author is outside the replica's scope, so that its entries go to the cache.
     outside: bool,
     pub(super) grants: BTreeMap<Serial, Verified<Signed<Grant>>>,
     pub(super) checkpoint: Option<Verified<Signed<Checkpoint>>>,
@@ -31,23 +31,23 @@ pub struct Author {
     pub(super) cached: BTreeMap<Hash, Claim>,
 }
 
-/// Why an entry is not in the core.
+/// The reason why an entry is not admitted to the replicated core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// No grant in effect certifies the author for that serial.
+    /// The author has no effective grant with the entry's serial.
     MissingGrant,
-    /// Beyond what the grant allows: limit, first sequence.
+    /// The entry exceeds the grant's limit or precedes its first sequence number.
     Grant,
-    /// Above the highest `carry_to` held.
+    /// The entry's sequence number is beyond the relay window (`carry_to`).
     BeyondWindow,
-    /// Decided, as the checkpoint says.
+    /// The bank has already decided the entry.
     Decided,
-    /// Decided otherwise by the checkpoint, or unknown to it at a place that it decided: evidence
-    /// for the bank.
+    /// The bank decided this sequence number, but apparently for a different entry. The entry is
+    /// cached as evidence for the bank.
     Disputed,
-    /// The author lies outside the scope of this replica.
+    /// The author is outside the scope of this partial replica.
     OutOfScope,
-    /// The author is proven to contradict itself.
+    /// The author is a proven double spender.
     Proven,
 }
 
@@ -63,25 +63,27 @@ impl From<Refusal> for Status {
     }
 }
 
-/// What inserting a bank record did.
+/// The result of inserting a bank record.
 pub(super) struct InsertOutcome {
-    /// Whether the record is held now and was not before.
+    /// Whether the record was newly stored.
     pub(super) changed: bool,
-    /// The id of a held record with the same identity and version and other content.
+    /// The id of a stored record with the same identity and version but different content.
     pub(super) contradicts: Option<Hash>,
-    /// A grant that had to make place.
+    /// The grant evicted to make room, if any.
     pub(super) dropped_grant: Option<Serial>,
 }
 
 impl Author {
-    /// One of which nothing is held yet, in or outside the scope of the replica.
+    /// Creates an empty state. `outside` is true if the author is outside the replica's scope.
     pub(super) fn new(outside: bool) -> Self {
         Self { outside, ..Self::default() }
     }
 
-    /// An author as its stored items say, in whatever order they come, under the certificates and
-    /// bank time under which they were stored. Entries that the records do not admit are passed
-    /// over, and so is what does not decode: that is damage, which the store reports by itself.
+    /// Rebuilds an author's state from its stored items, in any order. `trust` and `bank_time` must
+    /// be those under which the items were stored.
+    ///
+    /// Entries that the records do not admit are skipped. So are undecodable items, since the store
+    /// reports corruption itself.
     pub(super) fn from_stored(
         author: &AuthorId,
         outside: bool,
@@ -110,7 +112,7 @@ impl Author {
         known
     }
 
-    /// Takes back a stored record that is no entry.
+    /// Inserts a stored grant, checkpoint, freeze or proof without verifying it again.
     fn take_stored(&mut self, item: Item) {
         match item {
             Item::Grant(record) => {
@@ -127,43 +129,43 @@ impl Author {
         }
     }
 
-    /// The grant of that serial, whether or not it has effect.
+    /// Returns the grant with this serial, even if it is expired or revoked.
     pub fn grant(&self, serial: Serial) -> Option<&Verified<Signed<Grant>>> {
         self.grants.get(&serial)
     }
 
-    /// All grants held, by ascending serial.
+    /// Returns all stored grants, by ascending serial.
     pub fn grants(&self) -> impl DoubleEndedIterator<Item = &Verified<Signed<Grant>>> {
         self.grants.values()
     }
 
-    /// The checkpoint held.
+    /// Returns the newest checkpoint, even if it is revoked.
     pub fn checkpoint(&self) -> Option<&Verified<Signed<Checkpoint>>> {
         self.checkpoint.as_ref()
     }
 
-    /// The freeze held. One without effect is not held.
+    /// Returns the author's freeze, if any. Revoked freezes are not retained.
     pub fn freeze(&self) -> Option<&Verified<Signed<Freeze>>> {
         self.freeze.as_ref()
     }
 
-    /// The proof held.
+    /// Returns the double-spend proof against the author, if any.
     pub fn proof(&self) -> Option<&Verified<Proof>> {
         self.proof.as_ref()
     }
 
-    /// The entries in the core, by class, sequence number and hash.
+    /// Returns the entries in the replicated core, ordered by class, sequence number and hash.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = &Claim> + ExactSizeIterator {
         self.entries.values()
     }
 
-    /// The entries in the cache.
+    /// Returns the entries in the best-effort cache.
     pub fn cached(&self) -> impl Iterator<Item = &Claim> {
         self.cached.values()
     }
 
-    /// The entries that sessions carry: those in the core, or, of an author outside the scope of this
-    /// replica, those in the cache that dispute no checkpoint; by class, sequence number and hash.
+    /// Returns the entries that sync sessions relay, ordered by class, sequence number and hash.
+    /// These are the core entries or, for an out-of-scope author, the undecided cached entries.
     pub fn carried(&self) -> Vec<Claim> {
         if !self.outside {
             return self.entries.values().copied().collect();
@@ -175,7 +177,7 @@ impl Author {
         cached
     }
 
-    /// Where everything held is stored.
+    /// Returns the storage keys of all the author's items, except receipts.
     pub(super) fn keys(&self, author: AuthorId) -> Vec<Key> {
         let mut keys: Vec<Key> = self.grants.keys().map(|at| Key::Grant(author, *at)).collect();
         keys.extend(self.checkpoint.as_ref().map(|_| Key::Checkpoint(author)));
@@ -187,12 +189,13 @@ impl Author {
         keys
     }
 
-    /// The checkpoint, if it has effect.
+    /// Returns the checkpoint, unless a later certificate has revoked it.
     pub fn checkpoint_in_effect(&self, trust: &Trust) -> Option<&Verified<Signed<Checkpoint>>> {
         self.checkpoint.as_ref().filter(|checkpoint| honoured(trust, checkpoint))
     }
 
-    /// The grant of that serial, if it has effect: honoured and not lapsed by bank time.
+    /// Returns the grant with this serial, unless it is revoked or its claim period ended before
+    /// `bank_time`.
     pub fn grant_in_effect(
         &self,
         trust: &Trust,
@@ -203,37 +206,38 @@ impl Author {
         (grant.claim_until >= bank_time && honoured(trust, grant)).then_some(grant)
     }
 
-    /// Whether any grant in effect certifies this author.
+    /// Returns whether the author has any grant that is neither expired nor revoked.
     pub fn is_certified(&self, trust: &Trust, bank_time: u32) -> bool {
         self.grants.keys().any(|serial| self.grant_in_effect(trust, bank_time, *serial).is_some())
     }
 
-    /// The `claim_until` and serial of the spending grant in effect that lapses last.
+    /// Returns the `claim_until` and serial of the effective spending grant that expires last.
     pub(super) fn last_to_lapse(&self, trust: &Trust, bank_time: u32) -> Option<(u32, Serial)> {
         let spending = self.grants.keys().filter(|serial| **serial != Serial::ENROLMENT);
         let grants = spending.filter_map(|serial| self.grant_in_effect(trust, bank_time, *serial));
         grants.map(|grant| (grant.claim_until, grant.serial)).max()
     }
 
-    /// The last sequence number of class money that relays carry: the highest `carry_to` held.
+    /// Returns the highest money-log sequence number that relays carry: the maximum `carry_to` of
+    /// the unrevoked grants and checkpoint.
     pub fn carry_to(&self, trust: &Trust) -> u32 {
         let grants = self.grants.values().filter(|grant| honoured(trust, grant));
         let granted = grants.map(|grant| grant.carry_to).max().unwrap_or(0);
         self.checkpoint_in_effect(trust).map_or(granted, |held| held.carry_to.max(granted))
     }
 
-    /// Whether the records held admit an entry to the core. Looks at nothing but the records, so
-    /// that the core does not depend on arrival order.
+    /// Checks whether an entry belongs in the replicated core. The result depends only on the
+    /// stored records and not on other entries, so the core is independent of arrival order.
     ///
     /// # Errors
-    /// Why not.
+    /// Returns the [`Refusal`] that excludes the entry.
     pub fn admits(&self, trust: &Trust, bank_time: u32, claim: &Claim) -> Result<(), Refusal> {
         let grant =
             self.grant_in_effect(trust, bank_time, claim.serial).ok_or(Refusal::MissingGrant)?;
         if claim.spent_total > grant.limit || claim.sequence() < grant.first_sequence {
             return Err(Refusal::Grant);
         }
-        // Before the window, whose lower edge knows nothing of evidence.
+        // Check the checkpoint first: the window check would discard disputed entries as decided.
         if claim.kind.class() == Class::Money
             && let Some(checkpoint) = self.checkpoint_in_effect(trust)
         {
@@ -246,8 +250,8 @@ impl Author {
         if self.outside { Err(Refusal::OutOfScope) } else { Ok(()) }
     }
 
-    /// The window: up to `carry_to`, and no further below it than a bank may carry beyond its
-    /// frontier. So the core of one author is bounded even where its checkpoint is not held.
+    /// Checks that the entry is among the `CARRY_WINDOW` sequence numbers that end at `carry_to`.
+    /// The lower edge bounds the author's core even if its checkpoint is missing.
     fn admits_sequence(&self, carry_to: u32, claim: &Claim) -> Result<(), Refusal> {
         let sequence = claim.sequence();
         match claim.kind.class() {
@@ -255,20 +259,20 @@ impl Author {
             Class::Money if sequence.saturating_add(CARRY_WINDOW) <= carry_to => {
                 Err(Refusal::Decided)
             }
-            // No checkpoint decides documents: what is carried of them is one window from the
-            // start, until their retention is defined.
+            // Checkpoints do not cover document entries and no retention rule is defined for them,
+            // so only the first window is relayed.
             Class::Document if sequence >= CARRY_WINDOW => Err(Refusal::BeyondWindow),
             Class::Money | Class::Document => Ok(()),
         }
     }
 
-    /// Whether the entry is in the core or the cache.
+    /// Returns whether the entry is in the core or the cache.
     pub fn holds(&self, claim: &Claim) -> bool {
         self.cached.contains_key(&claim.id)
             || self.entries.contains_key(&(claim.kind.class(), claim.sequence(), claim.id))
     }
 
-    /// A held entry that `claim` contradicts. An entry does not contradict itself.
+    /// Returns a stored entry that contradicts `claim`, if any. An entry never contradicts itself.
     pub fn contradicted_by(&self, claim: &Claim) -> Option<&Claim> {
         self.entries.values().chain(self.cached.values()).find(|held| held.contradicts(claim))
     }
@@ -281,7 +285,7 @@ impl Author {
             return InsertOutcome { changed: false, contradicts, dropped_grant: None };
         }
         self.grants.insert(serial, grant);
-        // The enrolment grant stays; of the others the highest serials.
+        // Keep the enrolment grant and the spending grants with the highest serials.
         let lowest = self.grants.keys().find(|held| **held != Serial::ENROLMENT).copied();
         let spending =
             self.grants.len() - usize::from(self.grants.contains_key(&Serial::ENROLMENT));
@@ -320,8 +324,7 @@ impl Author {
         InsertOutcome { changed, contradicts, dropped_grant: None }
     }
 
-    /// Drops what has lapsed by bank time: grants past their claim-until, and everything once no
-    /// grant is left.
+    /// Deletes the grants whose claim period has ended, and all other state once no grant is left.
     pub(super) fn lapse(&mut self, author: AuthorId, bank_time: u32) -> Vec<Change> {
         let lapsed: Vec<Serial> = self
             .grants
@@ -346,9 +349,8 @@ impl Author {
         keys.into_iter().map(|key| Change::Delete { key }).collect()
     }
 
-    /// Sorts the entries held anew by what the records admit: into the core, into the cache what
-    /// stays of use to payees or the bank, out of the replica the rest. A freeze without effect
-    /// goes too.
+    /// Re-evaluates every entry against the current records: it goes to the core, is cached for
+    /// payees or the bank, or is deleted. Also deletes a revoked freeze.
     pub(super) fn sweep(&mut self, trust: &Trust, bank_time: u32, author: AuthorId) -> Vec<Change> {
         let mut changes = Vec::new();
         if self.freeze.as_ref().is_some_and(|held| !honoured(trust, held)) {
@@ -365,7 +367,7 @@ impl Author {
         changes
     }
 
-    /// Puts an entry where the records want it: into the core, the cache, or nowhere.
+    /// Adds an entry to the core or the cache, or rejects it, as the author's records dictate.
     pub(super) fn place(&mut self, trust: &Trust, bank_time: u32, claim: Claim) -> Status {
         match self.admits(trust, bank_time, &claim) {
             Ok(()) => {
@@ -414,8 +416,8 @@ impl Author {
             && self.cached.is_empty()
     }
 
-    /// What the author's element in the digest covers, in order: the ids of grants, checkpoint and
-    /// freeze, the fact "proven", and the hashes of the core entries.
+    /// Returns the inputs of the author's digest element, in order: the ids of its grants,
+    /// checkpoint and freeze, its double-spend flag, and the ids of its core entries.
     pub(super) fn element_parts(&self, marks: &DomainSeparators) -> Vec<Hash> {
         let mut parts: Vec<Hash> = self.grants.values().map(|grant| grant.id()).collect();
         parts.push(marks.checkpoint);
@@ -428,7 +430,7 @@ impl Author {
     }
 }
 
-/// What the checkpoint leaves undecided is in the core; what it decided otherwise is evidence.
+/// Admits an entry that the checkpoint leaves undecided. Any other is decided or disputed.
 fn admits_undecided(checkpoint: &Checkpoint, claim: &Claim) -> Result<(), Refusal> {
     if checkpoint.outcome(claim.sequence(), &claim.id).is_some() {
         return Err(Refusal::Decided);

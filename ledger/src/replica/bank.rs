@@ -7,12 +7,12 @@ use crate::id::Hash;
 use crate::record::item::Item;
 use alloc::vec::Vec;
 
-/// A bank signed two different records where there may be one.
+/// Evidence that a bank signed two different records where only one is allowed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fault {
-    /// The record that arrived, as an encoded item.
+    /// The newly received record, as an encoded item.
     pub arrived: Vec<u8>,
-    /// The id of the record that was held.
+    /// The id of the conflicting record that was already stored.
     pub held: Hash,
 }
 

@@ -15,27 +15,29 @@ use crate::trust::Trust;
 use alloc::vec::Vec;
 
 impl Author {
-    /// The cached entries in the order in which they are of use: one of every sequence number before
-    /// a second one of any, what spends before what does not, the lowest number first. With each how
-    /// many entries of the same number go before it.
+    /// Returns the cached entries, highest priority first, each with its rank among the entries
+    /// that share its sequence number.
+    ///
+    /// Entries are ordered by that rank, then spending before non-spending, then by sequence
+    /// number.
     pub fn cached_by_use(&self) -> Vec<(usize, Claim)> {
         by_use(self.cached.values().map(|claim| (false, *claim)).collect())
     }
 
-    /// The entry for which the cache has no room beside `claim`: none while there is room for all,
-    /// `claim` itself if everything that is held is of as much use.
+    /// Returns the id of the entry that caching `claim` would evict, or `None` if there is room.
+    /// This is the id of `claim` itself if no cached entry has a lower priority.
     pub fn displaced_by(&self, trust: &Trust, claim: &Claim) -> Option<Hash> {
         self.least_of_use(trust, Some(claim))
     }
 
-    /// Lets go of the one entry too many that may be cached.
+    /// Evicts the lowest-priority entry if the cache is over capacity, and returns its id.
     pub(super) fn trim(&mut self, trust: &Trust) -> Option<Hash> {
         let gone = self.least_of_use(trust, None)?;
         self.cached.remove(&gone).map(|claim| claim.id)
     }
 
-    /// What has to go of the cached entries and a new one. How many may stay depends on which there
-    /// are and never on the order in which they came.
+    /// Returns the entry to evict from the cache plus `new`, if they exceed its capacity. The
+    /// capacity depends on which entries are present, never on their arrival order.
     fn least_of_use(&self, trust: &Trust, new: Option<&Claim>) -> Option<Hash> {
         if self.cached.len() + usize::from(new.is_some()) <= CACHE_ENTRIES_PER_AUTHOR_MAX {
             return None;
@@ -50,9 +52,9 @@ impl Author {
         rest.next_back().map(|(_, claim)| claim.id)
     }
 
-    /// Whether the place of an entry lies before the one at which its author is proven to contradict
-    /// itself: that is paid in full. What disputes one of the `decided` places is not. So there are no
-    /// more such places than relays carry.
+    /// Returns whether an undecided entry precedes its author's proven double spend, so that the
+    /// bank will pay it in full. `decided` is the first undecided sequence number. Excluding
+    /// earlier numbers bounds such entries by the relay window.
     fn is_uncontested(&self, decided: u32, claim: &Claim) -> bool {
         let proof = self.proof.as_ref().filter(|_| is_open(decided, claim));
         proof.is_some_and(|proof| {
@@ -62,13 +64,14 @@ impl Author {
     }
 }
 
-/// Whether an entry has its place where a bank has not `decided` every number.
+/// Returns whether an entry is a document change, or is at or after `decided`, the first sequence
+/// number that the bank has not decided.
 pub(super) fn is_open(decided: u32, claim: &Claim) -> bool {
     claim.kind.class() == Class::Document || claim.sequence() >= decided
 }
 
-/// Claims by use, each with how many of the same number go before it. A new one is of less use than
-/// its like.
+/// Sorts claims by cache priority, and pairs each with its rank within its sequence number. The
+/// input flag marks a new claim, which loses ties.
 fn by_use(mut claims: Vec<(bool, Claim)>) -> Vec<(usize, Claim)> {
     let place = |claim: &Claim| (claim.kind.class(), claim.sequence());
     let is_free = |claim: &Claim| claim.start == claim.spent_total;

@@ -11,7 +11,7 @@ use crate::record::bulletin::freezes_digest;
 use crate::record::item::Subject;
 use alloc::vec::Vec;
 
-/// What separates the parts of an author's element.
+/// Constant hashes that separate the sections of an author's digest element.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DomainSeparators {
     pub(super) checkpoint: Hash,
@@ -29,16 +29,16 @@ impl DomainSeparators {
     }
 }
 
-/// The freeze and the fact "proven" of an author that has either.
+/// The status of an author that is frozen, a proven double spender, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Evidence {
     /// The freeze's epoch and id.
     pub(super) freeze: Option<(u32, Hash)>,
-    /// Whether a proof is held.
+    /// Whether a double-spend proof is stored.
     pub(super) proven: bool,
-    /// Its element of the head; none while no grant in effect certifies the author.
+    /// Its digest element in the head sum, or `None` while the author has no effective grant.
     pub(super) element: Option<Hash>,
-    /// The `claim_until` and serial of the grant that makes it a live alert.
+    /// The `claim_until` and serial of the spending grant that keeps the author's alert live.
     pub(super) grant: Option<(u32, Serial)>,
 }
 
@@ -49,14 +49,14 @@ impl Evidence {
         (freeze.is_some() || proven).then_some(Self { freeze, proven, element: None, grant: None })
     }
 
-    /// What the element covers: the freeze's id, and the fact, not the proof: replicas may hold
-    /// different proofs of it.
+    /// Returns the inputs of the digest element: the freeze id and the `proven` flag. The proof id
+    /// is excluded, because replicas may hold different proofs against one author.
     pub(super) fn parts(&self) -> [Hash; 2] {
         let freeze = self.freeze.map_or(Hash([0; 32]), |(_, id)| id);
         [freeze, Hash([u8::from(self.proven); 32])]
     }
 
-    /// With the element that it has while its author is certified.
+    /// Computes the digest element if the author has an effective grant, and clears it otherwise.
     pub(super) fn certified(mut self, network: &NetworkId, author: AuthorId, is: bool) -> Self {
         let subject = Subject::Author(author);
         self.element = is.then(|| element(network, "hundi v1 evidence", &subject, &self.parts()));
@@ -65,25 +65,25 @@ impl Evidence {
 }
 
 impl Replica {
-    /// The element of every subject in the core: banks, then authors, in order.
+    /// Returns the digest element (state hash) of every subject in the core: banks, then authors.
     pub fn elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         let authors = self.authors_in(Range::ALL);
         let authors = authors.map(|(author, element)| (Subject::Author(*author), *element));
         self.bank_elements().chain(authors)
     }
 
-    /// How many authors have an element in the core.
+    /// Returns the number of authors in the core.
     pub fn core_len(&self) -> usize {
         self.core_len
     }
 
-    /// How many entries the core holds.
+    /// Returns the number of log entries in the core.
     pub fn entries_len(&self) -> usize {
         self.entries_len
     }
 
-    /// Each author with undecided entries in the core or the cache, and a hash that changes with
-    /// what is held of it.
+    /// Returns each author with undecided entries in the core or the cache, and a hash that changes
+    /// whenever that author's state does.
     pub fn undecided(&self) -> impl Iterator<Item = (&AuthorId, Hash)> {
         let is_any = self.entries_len > 0 || !self.cached.is_empty();
         let slots = is_any.then(|| self.slots.iter()).into_iter().flatten();
@@ -94,15 +94,15 @@ impl Replica {
         })
     }
 
-    /// What every node must hear of first: the elements of all banks, and those of the freeze and
-    /// the fact "proven" of every frozen or proven author.
+    /// Returns the digest elements of the *head*, the state that syncs first: every bank's own
+    /// records, and the status of every frozen or double-spending author.
     pub fn head_elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         let evidence = self.evidence_elements();
         let evidence = evidence.map(|(author, element)| (Subject::Author(*author), *element));
         self.bank_elements().chain(evidence)
     }
 
-    /// The element of every frozen or proven author: the freezes and facts alone.
+    /// Returns a hash of the freeze and double-spend status of each author that has either.
     pub fn evidence_elements(&self) -> impl Iterator<Item = (&AuthorId, &Hash)> {
         let evidence = self.evidence.iter();
         evidence.filter_map(|(author, held)| Some((author, held.element.as_ref()?)))
@@ -112,22 +112,23 @@ impl Replica {
         self.bank_elements.iter().map(|(bank, element)| (Subject::Bank(*bank), *element))
     }
 
-    /// The digest of the core: equal exactly where the core is equal.
+    /// Returns the digest of the core. Two replicas have equal digests only if their cores are
+    /// equal.
     pub fn digest(&self) -> Hash {
         self.core.digest(&self.network())
     }
 
-    /// A short value of the core under a fresh key, to compare with a peer.
+    /// Returns a short keyed hash of the core, for comparison with a peer. Use a fresh `key`.
     pub fn fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         self.core.fingerprint(key)
     }
 
-    /// A short value of [`Replica::head_elements`] under a fresh key.
+    /// Returns a short keyed hash of [`Replica::head_elements`]. Use a fresh `key`.
     pub fn head_fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         self.head.fingerprint(key)
     }
 
-    /// A short value of the freezes and proven authors alone under a fresh key.
+    /// Returns a short keyed hash of [`Replica::evidence_elements`]. Use a fresh `key`.
     pub fn evidence_fingerprint(&self, key: &[u8; 32]) -> [u8; 6] {
         let mut evidence = self.head.clone();
         self.bank_elements.values().for_each(|element| evidence.replace(Some(element), None));
@@ -135,8 +136,8 @@ impl Replica {
         core::array::from_fn(|at| wide[at])
     }
 
-    /// The highest epoch of `bank` whose digest of freezes this replica holds in full; 0 when
-    /// it does not hold those of the newest bulletin, or that one has no effect.
+    /// Returns the epoch of the newest bulletin of `bank` if the replica holds every freeze that
+    /// the bulletin covers. Returns 0 if one is missing, or the bulletin is absent or revoked.
     pub fn freezes_epoch(&self, bank: BankNumber) -> u32 {
         let bulletin = self.bulletins.get(&bank).filter(|held| honoured(&self.trust, held));
         let Some(bulletin) = bulletin else { return 0 };
@@ -148,27 +149,27 @@ impl Replica {
         if complete { bulletin.epoch } else { 0 }
     }
 
-    /// Whether a freeze bars an author.
+    /// Returns whether the author's bank has frozen it.
     pub fn is_frozen(&self, author: &AuthorId) -> bool {
         self.evidence.get(author).is_some_and(|held| held.freeze.is_some())
     }
 
-    /// Whether an author is proven to contradict itself.
+    /// Returns whether the replica holds a double-spend proof against `author`.
     pub fn is_proven(&self, author: &AuthorId) -> bool {
         self.evidence.get(author).is_some_and(|held| held.proven)
     }
 
-    /// Every frozen author, in order.
+    /// Returns all frozen authors, in ascending order.
     pub fn frozen(&self) -> impl Iterator<Item = &AuthorId> {
         self.evidence.iter().filter(|(_, held)| held.freeze.is_some()).map(|(author, _)| author)
     }
 
-    /// Every author proven to contradict itself, in order.
+    /// Returns all proven double spenders, in ascending order.
     pub fn proven(&self) -> impl Iterator<Item = &AuthorId> {
         self.evidence.iter().filter(|(_, held)| held.proven).map(|(author, _)| author)
     }
 
-    /// Brings the element of a bank in line with its records.
+    /// Recomputes a bank's digest element from its certificates and bulletin, and updates the sums.
     pub(super) fn settle_bank(&mut self, bank: BankNumber) {
         let mut parts: Vec<Hash> = self.trust.of(bank).map(|held| held.id()).collect();
         parts.extend(self.bulletins.get(&bank).map(|held| held.id()));
@@ -184,7 +185,7 @@ impl Replica {
         self.alerts.sum.replace(old.as_ref(), new.as_ref());
     }
 
-    /// Brings the slot of an author that is in memory, and the sums, in line with what is held.
+    /// Recomputes a loaded author's slot, indexes and digest element after its state has changed.
     pub(super) fn settle(&mut self, author: AuthorId) {
         let (network, bank_time) = (self.network(), self.bank_time(author.bank));
         let Some(known) = self.slots.get(&author).and_then(|slot| slot.resident()) else { return };
@@ -208,7 +209,7 @@ impl Replica {
         }
     }
 
-    /// Forgets an author of which nothing is held any more.
+    /// Removes an author from all indexes and digests.
     pub(super) fn remove(&mut self, author: &AuthorId) {
         self.set_evidence(*author, None);
         self.set_cached(*author, Vec::new());
@@ -218,7 +219,7 @@ impl Replica {
         self.changed.insert(*author);
     }
 
-    /// Sets what the slot of an author says, and the sums that follow; returns whether it is new.
+    /// Updates an author's slot and the totals derived from it. Returns whether the slot changed.
     pub(super) fn set_slot(
         &mut self,
         author: AuthorId,
@@ -236,14 +237,14 @@ impl Replica {
         }
         self.members = was_member.iter().chain(slot.member()).fold(self.members, xor);
         self.core.replace(old.0.as_ref(), element.as_ref());
-        // Each of these counts what is in the slots, so none can fall below zero.
+        // These counters include the slot's old values, so the subtraction cannot underflow.
         self.core_len =
             self.core_len + usize::from(element.is_some()) - usize::from(old.0.is_some());
         self.entries_len = self.entries_len + usize::from(entries) - usize::from(old.2);
         old != (element, lapses, entries)
     }
 
-    /// Sets the evidence about an author; returns whether it is new.
+    /// Sets an author's freeze and double-spend status. Returns whether it changed.
     pub(super) fn set_evidence(&mut self, author: AuthorId, new: Option<Evidence>) -> bool {
         let old = match new {
             Some(held) => self.evidence.insert(author, held),
@@ -257,7 +258,7 @@ impl Replica {
         old != new
     }
 
-    /// Sets the cached entries of an author; returns whether they are new.
+    /// Sets the ids of an author's cached entries. Returns whether they changed.
     pub(super) fn set_cached(&mut self, author: AuthorId, ids: Vec<Hash>) -> bool {
         self.cached_len =
             self.cached_len + ids.len() - self.cached.get(&author).map_or(0, Vec::len);

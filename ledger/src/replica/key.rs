@@ -6,7 +6,7 @@ use crate::record::item::{Item, Subject};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// The place of one item in a node's store.
+/// The key under which a node stores an item.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
@@ -21,7 +21,7 @@ pub enum Key {
     Checkpoint(AuthorId),
     /// An author's freeze.
     Freeze(AuthorId),
-    /// The proof held against an author.
+    /// The double-spend proof against an author.
     Proof(AuthorId),
     /// An author's entry by header hash.
     Entry(AuthorId, crate::id::Hash),
@@ -30,7 +30,7 @@ pub enum Key {
 }
 
 impl Key {
-    /// The place of an item.
+    /// Returns the storage key of `item`.
     pub fn of(item: &Item) -> Self {
         match item {
             Item::Certificate(record) => Key::Certificate(record.bank, record.number),
@@ -44,22 +44,22 @@ impl Key {
         }
     }
 
-    /// The place of an entry.
+    /// Returns the storage key of a log entry.
     pub fn entry(author: AuthorId, id: Hash) -> Self {
         Key::Entry(author, id)
     }
 
-    /// The place of a receipt.
+    /// Returns the storage key of a receipt.
     pub fn receipt(signer: AuthorId, id: Hash) -> Self {
         Key::Receipt(signer, id)
     }
 
-    /// The place of a grant.
+    /// Returns the storage key of a grant.
     pub fn grant(author: AuthorId, serial: Serial) -> Self {
         Key::Grant(author, serial)
     }
 
-    /// The author that the item is about; none where it is about a bank.
+    /// Returns the author that the item is about, or `None` for a certificate or bulletin.
     pub fn author(&self) -> Option<AuthorId> {
         match self.subject() {
             Subject::Author(author) => Some(author),
@@ -67,7 +67,7 @@ impl Key {
         }
     }
 
-    /// Whom the item is about.
+    /// Returns the bank or author that the item is about.
     pub fn subject(&self) -> Subject {
         match self {
             Key::Certificate(bank, _) | Key::Bulletin(bank) => Subject::Bank(*bank),
@@ -80,7 +80,8 @@ impl Key {
         }
     }
 
-    /// The place within its subject: the item's tag, then what tells items of one tag apart.
+    /// Encodes the part of the key that follows the subject: the item's type tag, then its number,
+    /// serial or id, if it has one.
     pub fn within(&self) -> Vec<u8> {
         let (tag, rest): (u8, &[u8]) = match self {
             Key::Certificate(_, number) => (1, &number.to_be_bytes()),
@@ -98,7 +99,7 @@ impl Key {
     }
 }
 
-/// The bytes that name a subject: a bank's number, or an author's bank and key.
+/// Encodes a subject as a bank number (2 bytes) or an author id (34 bytes).
 pub fn subject_bytes(subject: &Subject) -> Vec<u8> {
     match subject {
         Subject::Bank(bank) => bank.0.to_le_bytes().to_vec(),
@@ -106,7 +107,7 @@ pub fn subject_bytes(subject: &Subject) -> Vec<u8> {
     }
 }
 
-/// The subject that the bytes name, if they name one.
+/// Decodes the output of [`subject_bytes`]. Returns `None` if the length is invalid.
 pub fn subject_from_bytes(bytes: &[u8]) -> Option<Subject> {
     let (bank, key) = bytes.split_first_chunk::<2>()?;
     let bank = BankNumber(u16::from_le_bytes(*bank));

@@ -7,27 +7,29 @@ use super::{Replica, Shelf};
 use crate::id::{AuthorId, Hash, hash_in};
 
 impl Slot {
-    /// The author's element, if it is a member. Only spending grants lapse.
+    /// Returns the author's digest element if it is a village member. Only spending grants expire,
+    /// so a finite `lapses` implies one.
     pub(super) fn member(&self) -> Option<&Hash> {
         self.element.as_ref().filter(|_| self.lapses != u32::MAX || self.entries > 0)
     }
 }
 
 impl Replica {
-    /// Whether an author has a spending grant, or an undecided entry in the core.
+    /// Returns whether an author is a village member: it has a spending grant, or an undecided
+    /// entry in the core.
     pub fn is_member(&self, author: &AuthorId) -> bool {
         self.slots.get(author).and_then(Slot::member).is_some()
     }
 
-    /// A digest of the members, the banks' records and the live alerts. Unlike
-    /// [`Replica::digest`], it does not resist chosen collisions: use it only as a hint.
+    /// Returns a digest of the village members, the banks' records and the live alerts. Unlike
+    /// [`Replica::digest`], it is not collision resistant: use it only as a hint.
     pub fn village_digest(&self) -> Hash {
         let (network, alerts) = (self.network(), self.alerts.sum.digest(&self.network()));
         hash_in("hundi v1 village digest", &network, &[&self.members.0, &alerts.0])
     }
 
-    /// A rank for eviction from a full village, lowest first: guests, then authors without undecided
-    /// entries, each by the time at which its last spending grant lapses.
+    /// Returns an author's sort key for eviction from a full village replica, lowest first: guests,
+    /// then authors without undecided entries, each by the expiry of its last spending grant.
     pub fn eviction_rank(&self, author: &AuthorId, shelf: &dyn Shelf) -> (bool, Option<u32>) {
         let slot = self.slots.get(author);
         let is_undecided =

@@ -7,9 +7,11 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 impl Replica {
-    /// Before an author is taken in: where too many lie outside the scope one of them is forgotten,
-    /// first of those of whom nothing but records is held, then who has been here longest. Who is
-    /// frozen or proven stays, and leaves places for others however many they are.
+    /// Makes room for a new out-of-scope author, evicting another if the limit is reached.
+    ///
+    /// The oldest author without cached entries or receipts is evicted, or else the oldest. Frozen
+    /// authors and proven double spenders are never evicted, but `OUTSIDE_CARRIED_MIN` slots always
+    /// remain for others.
     pub(super) fn make_room_outside(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         if self.knows(&author) || !self.is_outside(&author) {
             return Vec::new();
@@ -32,13 +34,15 @@ impl Replica {
         gone.map_or_else(Vec::new, |gone| self.forget(gone, shelf))
     }
 
-    /// What was stored follows, in any order. Grants come before what their authors pay, and before the
-    /// freezes: until [`Replica::end_load`] nobody can tell who has to stay.
+    /// Suspends eviction while stored items are reloaded, in any order. Until
+    /// [`Replica::end_load`], an author's entries or freeze may not be loaded yet, so its eviction
+    /// priority is unknown.
     pub fn begin_load(&mut self) {
         self.is_loading = true;
     }
 
-    /// All of it is here. It was held, so that there is room for it, unless the scope was wider then.
+    /// Resumes eviction after [`Replica::begin_load`], and returns the deletions for any excess
+    /// out-of-scope authors. There are none unless the scope has narrowed since they were stored.
     pub fn end_load(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         self.is_loading = false;
         let Self { outside, evidence, kept, .. } = self;
@@ -52,7 +56,7 @@ impl Replica {
         gone.into_iter().flat_map(|gone| self.forget(gone, shelf)).collect()
     }
 
-    /// Forgets that an author lay outside.
+    /// Removes an author from the out-of-scope eviction queue, or from the count of pinned authors.
     pub(super) fn leave_outside(&mut self, author: &AuthorId) {
         let before = self.outside.len();
         self.outside.retain(|held| held != author);

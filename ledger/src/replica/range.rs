@@ -8,17 +8,17 @@
 use super::Replica;
 use crate::id::{AuthorId, Hash, NetworkId};
 
-/// Gives the positions of authors in one network.
+/// Maps the authors of one network to 64-bit positions in the key space.
 #[derive(Clone, Debug)]
 pub struct Positions([u8; 32]);
 
 impl Positions {
-    /// Those of a network.
+    /// Creates the mapping for `network`.
     pub fn new(network: &NetworkId) -> Self {
         Self(blake3::derive_key("hundi v1 position", &network.0))
     }
 
-    /// The position of an author: the first 8 bytes, big-endian, of a keyed hash of bank and key.
+    /// Returns an author's position: the first 8 bytes, big-endian, of a keyed hash of its id.
     pub fn of(&self, author: &AuthorId) -> u64 {
         let hash = blake3::keyed_hash(&self.0, &author.to_bytes());
         u64::from_be_bytes(core::array::from_fn(|at| hash.as_bytes()[at]))
@@ -26,18 +26,18 @@ impl Positions {
 }
 
 impl Replica {
-    /// The elements of the core's authors whose position lies in `range` and in the scope, by
-    /// position. Costs what is in the range.
+    /// Returns the core's authors within both `range` and the replica's scope, with their digest
+    /// elements, ordered by position. Only authors in the range are visited.
     pub fn authors_in(&self, range: Range) -> impl Iterator<Item = (&AuthorId, &Hash)> {
         self.positioned_in(range).map(|(_, author, element)| (author, element))
     }
 
-    /// [`Replica::authors_in`], with each position.
+    /// Like [`Replica::authors_in`], but also yields each author's position.
     pub fn positioned_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         self.reconciled_in(range, false)
     }
 
-    /// [`Replica::positioned_in`], of members only if `is_village`.
+    /// Like [`Replica::positioned_in`], but yields only village members if `is_village` is set.
     pub(crate) fn reconciled_in(
         &self,
         range: Range,
@@ -49,33 +49,34 @@ impl Replica {
         })
     }
 
-    /// The range of which this replica keeps the core.
+    /// Returns the range of authors whose core state this replica stores.
     pub fn scope(&self) -> Range {
         self.scope
     }
 
-    /// Whether this replica keeps only part of the core.
+    /// Returns whether this is a partial replica, which stores only part of the core.
     pub fn is_scoped(&self) -> bool {
         self.scope != Range::ALL
     }
 
-    /// The smallest range around an author. Without one, a range that holds nobody.
+    /// Returns the single-position range of `author`. For `None`, returns that of position 0, which
+    /// in practice contains no author.
     pub fn range_of(&self, author: Option<&AuthorId>) -> Range {
         Range::around(64, author.map_or(0, |author| self.positions().of(author)))
     }
 
-    /// Whether an author lies outside the scope.
+    /// Returns whether an author is outside this replica's scope.
     pub fn is_outside(&self, author: &AuthorId) -> bool {
         self.scope != Range::ALL && !self.scope.contains(self.slots.positions().of(author))
     }
 
-    /// Where authors of this network lie.
+    /// Returns the mapping from authors to positions in this network.
     pub fn positions(&self) -> &Positions {
         self.slots.positions()
     }
 }
 
-/// All positions whose highest `bits` bits are those of `prefix`.
+/// A range of the author key space: all positions whose highest `bits` bits equal a prefix.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Range {
     bits: u8,
@@ -83,48 +84,49 @@ pub struct Range {
 }
 
 impl Range {
-    /// Every position.
+    /// The whole key space.
     pub const ALL: Self = Self { bits: 0, prefix: 0 };
 
-    /// The range of a prefix. None if `bits` is above 64 or `prefix` has a bit set below them.
+    /// Creates a range from the highest `bits` bits of `prefix`. Returns `None` if `bits` exceeds
+    /// 64, or any lower bit of `prefix` is set.
     pub fn new(bits: u8, prefix: u64) -> Option<Self> {
         (bits <= 64 && prefix & low(bits) == 0).then_some(Self { bits, prefix })
     }
 
-    /// The range of that size which holds a position.
+    /// Returns the range with a prefix of `bits` bits (clamped to 64) that contains `position`.
     pub fn around(bits: u8, position: u64) -> Self {
         let bits = bits.min(64);
         Self { bits, prefix: position & !low(bits) }
     }
 
-    /// How many bits all positions in it share.
+    /// Returns the prefix length, in bits.
     pub fn bits(&self) -> u8 {
         self.bits
     }
 
-    /// The first position in it.
+    /// Returns the lowest position in the range.
     pub fn first(&self) -> u64 {
         self.prefix
     }
 
-    /// The last position in it.
+    /// Returns the highest position in the range.
     pub fn last(&self) -> u64 {
         self.prefix | low(self.bits)
     }
 
-    /// Whether a position lies in it.
+    /// Returns whether the range contains `position`.
     pub fn contains(&self, position: u64) -> bool {
         position & !low(self.bits) == self.prefix
     }
 
-    /// What lies in both: the narrower of two nested ranges; of others nothing.
+    /// Returns the intersection: the narrower of two nested ranges, or `None` if they are disjoint.
     pub fn and(&self, other: &Self) -> Option<Self> {
         let (wide, narrow) = if self.bits <= other.bits { (self, other) } else { (other, self) };
         wide.contains(narrow.prefix).then_some(*narrow)
     }
 }
 
-/// The bits below the highest `bits`, all set.
+/// Returns a mask of all bits below the highest `bits`.
 fn low(bits: u8) -> u64 {
     u64::MAX.checked_shr(u32::from(bits)).unwrap_or(0)
 }

@@ -9,32 +9,33 @@ use crate::record::receipt::Receipt;
 use crate::record::{Signed, Verified};
 
 impl Replica {
-    /// Receipts held in the cache, by signer, oldest first.
+    /// Returns the signer and id of every cached receipt, grouped by signer, oldest first.
     pub fn receipts(&self) -> impl Iterator<Item = (&AuthorId, &Hash)> {
         self.receipts.iter().flat_map(|(signer, ids)| ids.iter().map(move |id| (signer, id)))
     }
 
-    /// The signers of the receipts in the cache.
+    /// Returns the authors that have signed a cached receipt.
     pub fn signers(&self) -> impl Iterator<Item = &AuthorId> {
         self.receipts.iter().filter(|(_, ids)| !ids.is_empty()).map(|(signer, _)| signer)
     }
 
-    /// One signer's receipts in the cache, oldest first.
+    /// Returns the ids of one signer's cached receipts, oldest first.
     pub fn receipts_of(&self, signer: &AuthorId) -> impl DoubleEndedIterator<Item = &Hash> {
         self.receipts.get(signer).into_iter().flatten()
     }
 
-    /// Refuses these receipts, in sessions too, until bank time passes `until`.
+    /// Makes the replica and its sync sessions ignore these receipts until bank time passes
+    /// `until`. See [`Replica::expire_tombstones`].
     pub fn add_tombstones(&mut self, ids: &[Hash], until: u32) {
         self.tombstones.extend(ids.iter().map(|id| (*id, until)));
     }
 
-    /// Drops the tombstones that end before `bank_time`.
+    /// Removes the receipt tombstones that expired before `bank_time`.
     pub fn expire_tombstones(&mut self, bank_time: u32) {
         self.tombstones.retain(|_, until| *until >= bank_time);
     }
 
-    /// The ids of the receipts that are refused.
+    /// Returns the ids of the receipts that have a tombstone.
     pub fn tombstones(&self) -> impl ExactSizeIterator<Item = &Hash> {
         self.tombstones.keys()
     }
@@ -62,7 +63,8 @@ impl Replica {
         Applied { changes, ..Applied::only(Status::Cached) }
     }
 
-    /// Forgets a cached receipt, once its payee sees that a checkpoint names the entry.
+    /// Removes a receipt from the cache, and returns the deletion to persist if it was there. A
+    /// payee calls this once a checkpoint lists the payment's outcome.
     pub fn forget_receipt(&mut self, signer: &AuthorId, id: &Hash) -> Option<Change> {
         let held = self.receipts.get_mut(signer)?;
         let at = held.iter().position(|one| one == id)?;

@@ -12,13 +12,12 @@ use crate::trust::Trust;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Authors that one page refreshes: tens of milliseconds, and at most 6 MB of changes.
+/// Number of authors refreshed per page: tens of milliseconds, and at most 6 MB of changes.
 const LAPSES_PER_PAGE: usize = 512;
 
 impl Replica {
-    /// Forgets what the bank signed with a key that is no longer certified: displaced by another
-    /// certificate of the same number, or older than the certificates that are held. Whoever never
-    /// held that certificate cannot verify it, and both must agree.
+    /// Deletes a bank's bulletin if its signing certificate was replaced or evicted. A peer that
+    /// never held that certificate cannot verify the bulletin, and replicas must converge.
     pub(super) fn drop_unverifiable(&mut self, bank: BankNumber) -> Vec<Change> {
         let mut changes = Vec::new();
         let bulletin = self.bulletins.get(&bank);
@@ -31,9 +30,10 @@ impl Replica {
         changes
     }
 
-    /// Brings every author of a bank in line with its certificates, which were `before`, with bank
-    /// time at `bank_time`. `verify` says whether some of what they signed may not be verifiable any
-    /// more.
+    /// Re-evaluates every author of a bank after its certificates have changed.
+    ///
+    /// Authors are loaded under the previous certificates (`before`) and `bank_time`. If `verify`
+    /// is set, their records are verified again, because a certificate was removed.
     pub(super) fn refresh_bank(
         &mut self,
         bank: BankNumber,
@@ -53,7 +53,8 @@ impl Replica {
         changes
     }
 
-    /// Refreshes the authors with a grant that bank time has passed: all, or the first page.
+    /// Refreshes a bank's authors that have an expired grant: all of them, or one page if paging is
+    /// enabled.
     pub(super) fn lapse_bank(&mut self, bank: BankNumber, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(bank);
         let due = self.authors_of(bank, |slot| slot.lapses < bank_time);
@@ -63,9 +64,9 @@ impl Replica {
         self.lapse_page(shelf)
     }
 
-    /// From now on, a bulletin refreshes only one page of the authors whose grants it ends, and the
-    /// caller continues with [`Replica::lapse_page`]. After an outage, a large bank has more changes
-    /// than a store can write atomically.
+    /// Enables paged expiry: a new bulletin refreshes only one page of the authors whose grants
+    /// expire, and the caller continues with [`Replica::lapse_page`]. After an outage, a large bank
+    /// can have more changes than a store can write atomically.
     pub fn lapse_in_pages(&mut self) {
         let times: BTreeMap<BankNumber, u32> =
             self.bulletins.keys().map(|bank| (*bank, self.bank_time(*bank))).collect();
@@ -73,12 +74,12 @@ impl Replica {
         self.lapsing = Some(due.map(|(author, _)| *author).collect());
     }
 
-    /// Whether [`Replica::lapse_page`] has work left.
+    /// Returns whether [`Replica::lapse_page`] has work left.
     pub fn is_lapsing(&self) -> bool {
         self.lapsing.as_ref().is_some_and(|due| !due.is_empty())
     }
 
-    /// Refreshes the next page of authors whose grants have lapsed.
+    /// Refreshes the next page of authors with expired grants, and returns the changes to persist.
     pub fn lapse_page(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         let Some(due) = &mut self.lapsing else { return Vec::new() };
         let page = due.split_off(due.len().saturating_sub(LAPSES_PER_PAGE));
@@ -101,15 +102,15 @@ impl Replica {
         of_bank.filter(|(_, slot)| concerned(slot)).map(|(author, _)| *author).collect()
     }
 
-    /// Drops an author that was read only to be refreshed. The changes have not been stored yet,
-    /// but nobody asks for the author before they are.
+    /// Unloads an author that was loaded only to be refreshed. This is safe because the caller
+    /// persists the changes before it accesses the author again.
     fn drop_again(&mut self, author: &AuthorId, read: bool) {
         if read && let Some(slot) = self.slots.get_mut(author) {
             slot.unload();
         }
     }
 
-    /// Forgets an author and everything that is held of it.
+    /// Removes an author and all its items, and returns the deletions to persist.
     pub fn forget(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let keys = self.author(&author, shelf).map(|known| known.keys(author)).unwrap_or_default();
         let mut changes: Vec<Change> = keys.into_iter().map(|key| Change::Delete { key }).collect();
@@ -135,7 +136,7 @@ impl Replica {
         changes
     }
 
-    /// Brings what is held of an author, and its slot, in line with its records.
+    /// Re-evaluates an author against its records and bank time, removing it if nothing remains.
     pub(super) fn refresh_author(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(author.bank);
         let Some((known, trust)) = self.author_mut(&author, shelf) else { return Vec::new() };

@@ -15,35 +15,36 @@ use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use core::cell::{Cell, OnceCell};
 
-/// What stays in memory of an author.
+/// The per-author data that always stays in memory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Slot {
-    /// Its element of the core; none while no grant in effect certifies it.
+    /// The author's digest element, or `None` while it has no effective grant.
     pub(super) element: Option<Hash>,
-    /// The earliest claim-until of its grants, Unix seconds: no bulletin before it concerns it.
+    /// Earliest `claim_until` of the author's grants, in Unix seconds. Bulletins up to that time do
+    /// not affect the author.
     pub(super) lapses: u32,
-    /// Its entries in the core.
+    /// Number of the author's entries in the core.
     pub(super) entries: u16,
-    /// Asked for since eviction last looked.
+    /// Whether the author was accessed since the last eviction pass.
     touched: Cell<bool>,
     resident: OnceCell<Box<Author>>,
 }
 
 impl Slot {
-    /// What is in memory of the author, if it is.
+    /// Returns the author's full state, if it is loaded.
     pub(super) fn resident(&self) -> Option<&Author> {
         self.resident.get().map(|author| &**author)
     }
 
-    /// Drops the author from memory. Its changes must have been stored.
+    /// Unloads the author's full state. Its changes must have been persisted.
     pub(super) fn unload(&mut self) {
         self.resident.take();
     }
 }
 
 impl Replica {
-    /// What is known about an author: from memory, or read from `shelf`, which must show every
-    /// change that this replica has told.
+    /// Returns an author's state, loading it from `shelf` and caching it in memory if necessary.
+    /// `shelf` must reflect every change that this replica has returned.
     pub fn author(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<&Author> {
         let slot = self.slots.get(author)?;
         slot.touched.set(true);
@@ -54,8 +55,7 @@ impl Replica {
         Some(known)
     }
 
-    /// What is known about an author, to be looked at once: one that is not in memory is read, and
-    /// not kept there.
+    /// Like [`Replica::author`], but does not cache the state if it has to be loaded.
     pub fn peek(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<Cow<'_, Author>> {
         let slot = self.slots.get(author)?;
         Some(match slot.resident() {
@@ -67,7 +67,8 @@ impl Replica {
         })
     }
 
-    /// Shows every author in order. One that is not in memory is read, shown and dropped.
+    /// Calls `visit` for every author, ordered by position, without caching the states that it
+    /// loads.
     pub fn for_each_author(&self, shelf: &dyn Shelf, mut visit: impl FnMut(&AuthorId, &Author)) {
         for (author, slot) in self.slots.iter() {
             match slot.resident() {
@@ -80,14 +81,15 @@ impl Replica {
         }
     }
 
-    /// Drops authors from memory beyond about `keep`, those that were asked for longest ago first.
-    /// Call it when the shelf shows every change told so far: what is dropped is read from there.
+    /// Unloads authors until at most `keep` are cached in memory, roughly least recently used
+    /// first. Call it only when the item store reflects all changes, since authors are reloaded
+    /// from there.
     pub fn evict(&mut self, keep: usize) {
         let loaded = self.loaded.get_mut();
         while loaded.len() > keep {
             let Some(author) = loaded.pop_front() else { return };
             let Some(slot) = self.slots.get_mut(&author) else { continue };
-            // A second chance for what was asked for; then it is due whatever happens meanwhile.
+            // Second-chance eviction: a recently accessed author is requeued once.
             if slot.touched.replace(false) {
                 loaded.push_back(author);
             } else {
@@ -96,13 +98,13 @@ impl Replica {
         }
     }
 
-    /// How many authors are in memory.
+    /// Returns the number of authors whose full state is in memory.
     pub fn resident(&self) -> usize {
         self.slots.iter().filter(|(_, slot)| slot.resident().is_some()).count()
     }
 
-    /// The author to be changed, and the certificates that decide about it. [`Replica::settle`]
-    /// must follow.
+    /// Returns an author's state for modification, and the bank certificates. The caller must then
+    /// call [`Replica::reindex_author`].
     pub(super) fn author_mut(
         &mut self,
         author: &AuthorId,
@@ -113,7 +115,7 @@ impl Replica {
         Some((known, &self.trust))
     }
 
-    /// [`Replica::author_mut`], of an author that may be new.
+    /// Like [`Replica::author_mut`], but creates the author if it is unknown.
     pub(super) fn author_or_new(
         &mut self,
         author: AuthorId,
@@ -130,8 +132,8 @@ impl Replica {
         self.author_mut(&author, shelf)
     }
 
-    /// Loads an author as it was under earlier certificates and bank time, and says whether it had
-    /// to be read: then it does not count as asked for, and whoever calls drops it again.
+    /// Loads an author under the given earlier certificates and bank time, without marking it as
+    /// accessed. Returns `true` if it was not in memory, in which case the caller must unload it.
     pub(super) fn load_as_before(
         &self,
         author: &AuthorId,
@@ -150,9 +152,9 @@ impl Replica {
     }
 
     fn read(&self, author: &AuthorId, shelf: &dyn Shelf, trust: &Trust, bank_time: u32) -> Author {
-        // Receipts are listed apart.
+        // Receipts are indexed separately.
         let items = shelf.items(author).into_iter().filter(|bytes| !Item::is_receipt(bytes));
-        // A grant lapses only when its author is refreshed, which deletes the stored items with it.
+        // Do not expire grants while loading. Only a refresh may, as it also deletes the items.
         let bank_time = self.slots.get(author).map_or(bank_time, |it| bank_time.min(it.lapses));
         Author::from_stored(author, self.is_outside(author), items, trust, bank_time)
     }

@@ -7,7 +7,7 @@ use crate::id::{AuthorId, NetworkId, PublicKey};
 use alloc::collections::BTreeMap;
 use core::ops::RangeInclusive;
 
-/// The slots of all authors.
+/// The slots of all authors, keyed by position.
 #[derive(Clone, Debug)]
 pub(super) struct Slots {
     positions: Positions,
@@ -50,24 +50,24 @@ impl Slots {
         self.slots.remove(&place);
     }
 
-    /// Every author, by position.
+    /// Returns all authors, ordered by position.
     pub(super) fn authors(&self) -> impl ExactSizeIterator<Item = &AuthorId> {
         self.slots.keys().map(|(_, author)| author)
     }
 
-    /// Every author and its slot, by position.
+    /// Returns all authors and their slots, ordered by position.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&AuthorId, &Slot)> {
         self.slots.iter().map(|((_, author), slot)| (author, slot))
     }
 
-    /// The authors whose position lies in a range, by position.
+    /// Returns the position, id and slot of each author in `range`, ordered by position.
     pub(super) fn range(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Slot)> {
         let slots = self.slots.range(bounds(range));
         slots.map(|((position, author), slot)| (*position, author, slot))
     }
 }
 
-/// The keys of a map by position and author that lie in `range`.
+/// Converts `range` into key bounds for a map keyed by position and author.
 pub(super) fn bounds(range: Range) -> RangeInclusive<(u64, AuthorId)> {
     (range.first(), LOWEST)..=(range.last(), HIGHEST)
 }

@@ -12,7 +12,7 @@ use crate::limits::{CACHE_RECEIPTS_PER_SIGNER_MAX, CACHED_ENTRIES_MAX};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Bytes of the longest summary: both lists full, and what is fixed.
+/// Maximum size of a summary, in bytes: both id lists at capacity, plus the fixed fields.
 const SUMMARY_BYTES_MAX: usize = 32 * (CACHED_ENTRIES_MAX + CACHE_RECEIPTS_PER_SIGNER_MAX) + 128;
 
 #[derive(BorshSerialize, BorshDeserialize)]
@@ -27,8 +27,10 @@ struct Summary {
 }
 
 impl Replica {
-    /// The summaries of at most `count` authors that have changed since they were taken last: what
-    /// to store for each, none to forget it. Stored as one unit with the changes told since then.
+    /// Takes the snapshots (summaries) of up to `count` authors that changed since they were last
+    /// taken. `None` means that the author's stored summary must be deleted.
+    ///
+    /// The caller must persist them atomically with the item changes returned since then.
     pub fn take_summaries(&mut self, count: usize) -> Vec<(AuthorId, Option<Vec<u8>>)> {
         let mut taken = Vec::new();
         while taken.len() < count
@@ -39,7 +41,7 @@ impl Replica {
         taken
     }
 
-    /// Whether summaries wait to be taken.
+    /// Returns whether [`Replica::take_summaries`] has anything to return.
     pub fn has_summaries(&self) -> bool {
         !self.changed.is_empty()
     }
@@ -60,14 +62,13 @@ impl Replica {
         Some(bytes)
     }
 
-    /// Takes back the summary of an author, which this replica does not know yet. The records of
-    /// the banks must be held by then: nothing that follows looks at the author before it is asked
-    /// for.
+    /// Restores an author that this replica does not know yet from its stored summary. Apply the
+    /// banks' certificates and bulletins first, because restoring does not re-evaluate the author.
     ///
     /// # Errors
-    /// When the bytes are no summary: read every item instead.
+    /// Returns a [`DecodeError`] if the summary is malformed. Apply all stored items instead.
     pub fn restore(&mut self, author: AuthorId, summary: &[u8]) -> Result<(), DecodeError> {
-        // Only the summary of a live alert ends with that alert's grant.
+        // If the author has a live alert, the summary ends with that grant's expiry and serial.
         let (summary, grant) = match codec::decode::<Summary>(summary, SUMMARY_BYTES_MAX) {
             Ok(summary) => (summary, None),
             Err(_) => {
@@ -95,8 +96,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Reads an author anew and brings its slot in line with what is stored: for one whose stored
-    /// items may be more than what was held of it.
+    /// Reloads an author from `shelf` and recomputes its slot. Use it when the store may hold items
+    /// that the in-memory state lacks.
     pub fn reread(&mut self, author: AuthorId, shelf: &dyn super::Shelf) {
         if let Some(slot) = self.slots.get_mut(&author) {
             slot.unload();

@@ -20,11 +20,11 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::BASE64URL_NOPAD;
 use thiserror::Error;
 
-/// How it begins.
+/// Prefix of a named request's text form.
 const NAMED: &str = "pay=";
 const BYTES_MAX: usize = ITEM_BYTES_MAX + 1024;
 
-/// What is sent: whatever the grant says as well is left out.
+/// Wire form of a named request. It omits the fields that the embedded grant supplies.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct WireRequest {
     version: u8,
@@ -36,22 +36,22 @@ struct WireRequest {
     grant: List<u8, ITEM_BYTES_MAX>,
 }
 
-/// A request as its payer reads it.
+/// A parsed payment request, with the grant that carries the payee's name if one was embedded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NamedRequest {
-    /// The request.
+    /// The payment request.
     pub request: PaymentRequest,
-    /// The payee's grant, if it is there. Nothing in it is verified.
+    /// The payee's grant, if present. The caller must verify it before trusting the name.
     pub grant: Option<Signed<Grant>>,
 }
 
-/// Why nobody can be paid by a text.
+/// The reason why scanned or pasted text cannot be paid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ReadRequestError {
-    /// It is no request.
+    /// The text is not a valid payment request.
     #[error(transparent)]
     Parse(#[from] ParseRequestError),
-    /// It is one of another network.
+    /// The request belongs to another network.
     #[error("this request is from another network: both banks must be on the same network")]
     OtherNetwork,
 }
@@ -62,7 +62,8 @@ fn first_four(network: &NetworkId) -> [u8; 4] {
 }
 
 impl PaymentRequest {
-    /// The request with its payee's grant, for a link. Hints are left out: whoever reads it is elsewhere.
+    /// Encodes the request and its payee's grant as a `pay=` URL fragment. Connection hints are
+    /// omitted, since the payer is remote. Returns `None` if the grant is too large.
     pub fn to_named(&self, grant: &Signed<Grant>) -> Option<String> {
         let sent = WireRequest {
             version: VERSION,
@@ -82,10 +83,14 @@ impl PaymentRequest {
     }
 }
 
-/// Reads a request in whatever form people bring it: a code or a link, with or without a name.
+/// Parses a payment request in any form: a bare code or a link, with or without a verified name.
+///
+/// Only named requests are checked against `network`. For others, the caller must compare
+/// [`PaymentRequest::network`].
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns a [`ReadRequestError`] if the text is malformed, or is a named request of another
+/// network.
 pub fn read(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequestError> {
     let text = text.trim();
     let text = text.rsplit_once('#').map_or(text, |(_, behind)| behind);
@@ -152,7 +157,7 @@ mod tests {
             hints: List::default(),
         };
         let text = request.to_named(&grant).unwrap();
-        // With a bank's address in front of it a QR code of version 14 holds it: 458 bytes.
+        // With the bank's URL prepended, the text must fit a version 14 QR code (458 bytes).
         assert!(text.len() < 420, "{} characters", text.len());
         let asked = NamedRequest { request: request.clone(), grant: Some(grant) };
         let link = alloc::format!(" https://pay.example/#{text}\n");

@@ -1,4 +1,5 @@
-//! Encryption of a name card between payer and payee, for the way through a village box.
+//! Encryption of a name card (a bank-verified name) from payer to payee, so that the village hub
+//! that relays it cannot read it.
 
 use super::{Shared, keyed_hash};
 use crate::id::{Hash, NetworkId};
@@ -7,12 +8,14 @@ use chacha20::ChaCha20;
 use chacha20::cipher::{KeyIvInit, StreamCipher};
 use zeroize::Zeroizing;
 
-/// Bytes of the padded plaintext, which hide the name's length: a length and the longest card.
+/// Size of the padded plaintext, in bytes: a length prefix and the longest card. Padding hides the
+/// name's length.
 const PLAINTEXT_BYTES: usize = 288;
-/// Bytes of a sealed card: the IV and the ciphertext.
+/// Size of an encrypted card, in bytes: the IV and the ciphertext.
 pub const SEALED_BYTES: usize = 32 + PLAINTEXT_BYTES;
 
-/// Seals an encoded card under the secret that payer and payee share. None if it is too long.
+/// Encrypts an encoded card under the secret that payer and payee share. Returns `None` if the card
+/// is too long.
 pub fn seal(network: &NetworkId, shared: &Shared, card: &[u8]) -> Option<[u8; SEALED_BYTES]> {
     let mut sealed = [0; SEALED_BYTES];
     let (head, text) = sealed.split_at_mut(32);
@@ -24,7 +27,7 @@ pub fn seal(network: &NetworkId, shared: &Shared, card: &[u8]) -> Option<[u8; SE
     Some(sealed)
 }
 
-/// Opens a sealed card. None if it was sealed under another secret, or altered.
+/// Decrypts a card. Returns `None` if it was encrypted under another secret, or altered.
 pub fn open(network: &NetworkId, shared: &Shared, sealed: &[u8; SEALED_BYTES]) -> Option<Vec<u8>> {
     let (iv, text) = sealed.split_first_chunk::<32>()?;
     let (iv, mut text) = (Hash(*iv), text.to_vec());

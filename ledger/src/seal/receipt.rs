@@ -15,17 +15,19 @@ const IV_CONTEXT: &str = "hundi v1 receipt iv";
 const STREAM_CONTEXT: &str = "hundi v1 receipt stream";
 const WRAP_CONTEXT: &str = "hundi v1 receipt wrap";
 
-/// The payee that makes receipts.
+/// The public identity of the payee that signs a receipt.
 #[derive(Clone, Copy, Debug)]
 pub struct Signer {
-    /// Its identity.
+    /// The payee's author id.
     pub author: AuthorId,
-    /// Its X25519 key.
+    /// The payee's X25519 key.
     pub sealing: SealingKey,
 }
 
-/// Drafts the receipt that carries `statement` about an entry that the payee read with `key`, for
-/// the payer's bank with which the payee shares `bank`.
+/// Builds an unsigned receipt with `statement` encrypted.
+///
+/// `key` is the content key with which the payee decrypted the entry. `bank` is the secret that the
+/// payee shares with the payer's bank.
 pub fn seal(
     network: &NetworkId,
     signer: &Signer,
@@ -48,8 +50,8 @@ pub fn seal(
     }
 }
 
-/// What a receipt states, read with the content key of the entry it is about; none when the key
-/// does not fit, which only means that the receipt is about another entry.
+/// Decrypts a receipt's statement with an entry's content key. Returns `None` if the key does not
+/// match, which only means that the receipt is for another entry.
 pub fn open(network: &NetworkId, receipt: &Receipt, key: &ContentKey) -> Option<Statement> {
     let signer = Signer { author: receipt.signer, sealing: receipt.signer_sealing };
     let text = apply_stream(network, key, &receipt.iv, receipt.sealed);
@@ -59,8 +61,10 @@ pub fn open(network: &NetworkId, receipt: &Receipt, key: &ContentKey) -> Option<
     codec::decode(&text, STATEMENT_BYTES).ok()
 }
 
-/// What a receipt states and the content key that it discloses, read by the payer's bank, which
-/// shares `shared` with the signer; none when the receipt was not sealed to that key of the bank.
+/// Decrypts a receipt as the payer's bank, given the secret that the bank shares with the payee.
+///
+/// Returns the statement and the entry's content key, or `None` if the receipt was not encrypted to
+/// this bank key.
 pub fn open_as_bank(
     network: &NetworkId,
     receipt: &Receipt,

@@ -6,23 +6,24 @@ use crate::found::DeterministicMap;
 use crate::id::SealingKey;
 use alloc::boxed::Box;
 
-/// The other party's key, then the own one: the first is what differs.
+/// Cache key: the remote public key, which varies most, then the local one.
 type Pair = (SealingKey, SealingKey);
 
-/// Two generations: what was used since the young one was last full, and what was used before.
-/// Dropping the old one as a whole forgets what has not been used for longest. Wiped when dropped;
-/// never printed.
+/// A bounded cache of X25519 shared secrets, which are zeroised on drop and never printed.
+///
+/// It approximates LRU eviction with two generations. When the young one is full, it replaces the
+/// old one.
 #[derive(Clone)]
 pub struct SharedSecrets {
     each_max: usize,
-    /// In boxes: a secret that never moves leaves no copy behind.
+    /// Secrets are boxed so that moving them between maps leaves no copies in memory.
     young: DeterministicMap<Pair, Box<Shared>>,
     old: DeterministicMap<Pair, Box<Shared>>,
     agreements: u64,
 }
 
 impl SharedSecrets {
-    /// An empty memory of at most so many secrets in each generation.
+    /// Creates an empty cache with at most `each_max` secrets in each of its two generations.
     pub fn new(each_max: usize) -> Self {
         Self {
             each_max,
@@ -32,10 +33,10 @@ impl SharedSecrets {
         }
     }
 
-    /// What `secret` shares with `other`.
+    /// Returns the shared secret of `secret` and `other`, performing key agreement on a cache miss.
     ///
     /// # Errors
-    /// When the other key is of small order.
+    /// Returns the [`SealError`] from [`Sealer::agree`].
     pub fn agree(&mut self, secret: &dyn Sealer, other: &SealingKey) -> Result<Shared, SealError> {
         let pair = (*other, secret.public());
         if let Some(shared) = self.young.get(&pair) {
@@ -56,7 +57,7 @@ impl SharedSecrets {
         Ok(agreed)
     }
 
-    /// How often two keys had to agree so far, because nothing was remembered of them.
+    /// Returns the number of cache misses so far.
     pub fn agreements(&self) -> u64 {
         self.agreements
     }

@@ -1,11 +1,12 @@
-//! Alert sync: live freezes and proofs reach a peer whatever part of the core it keeps.
+//! Alert sync, which delivers live freezes and double-spend proofs to a peer regardless of its
+//! scope.
 //!
 //! Alerts are compared by range sums (`range`), which work for a difference of any size. They are
-//! sent latest expiry first, each grant directly before its evidence, because a small replica
-//! evicts grants that wait.
+//! sent latest expiry first. Each grant directly precedes its freeze or proof, because a partial
+//! replica may otherwise evict the grant before they arrive.
 //!
-//! A peer of an earlier release knows only head symbols. It is shown the live part of the head, and
-//! gets every live alert if that does not decode.
+//! An earlier release supports only head symbols. It is sent symbols for the live part of the head,
+//! and every live alert if those do not decode.
 
 use super::message::{Bucket, Message, PER_MESSAGE_MAX};
 use super::range::{self, Differences};
@@ -18,11 +19,11 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-/// Alert items per turn, which leaves room for the peer's own records.
+/// Maximum number of alert items per turn, which leaves room for the peer's own records.
 const ALERT_ITEMS_PER_TURN_MAX: usize = ITEMS_PER_TURN_MAX * 3 / 4;
 /// Approximate size of an alert, in bytes.
 const ALERT_BYTES: usize = 330;
-/// Alerts requested per turn. The next session requests the rest.
+/// Maximum number of alerts requested per turn. The next session requests the rest.
 const ASKED_MAX: usize = 4 * PER_MESSAGE_MAX;
 
 /// The alerts that a session has yet to compare or send.
@@ -84,9 +85,9 @@ impl Session {
         }
     }
 
-    /// Sends one window of alerts, and returns the number of items.
+    /// Sends one window of alerts, and returns the number of items sent.
     pub(super) fn speak_alerts(&mut self, replica: &Replica, outs: &mut Vec<Out>) -> usize {
-        // The peer's answer may bring a bulletin by which many of them have lapsed.
+        // Wait for the peer's bank records: a newer bulletin may expire many of these alerts.
         if self.banks.iter().any(|(is_answer, _)| !is_answer) {
             return 0;
         }

@@ -1,29 +1,29 @@
 //! Finite-field arithmetic for coded symbols, modulo the largest prime below 2⁴⁰. Every non-zero
 //! value has an inverse, and each value fits in five bytes.
 
-/// The prime.
+/// The prime modulus.
 pub(super) const P: u64 = (1 << 40) - 87;
 
-/// `a + b`, both below [`P`].
+/// Returns `a + b` modulo [`P`]. Both must be below `P`.
 pub(super) fn add(a: u64, b: u64) -> u64 {
     let sum = a + b;
     if sum >= P { sum - P } else { sum }
 }
 
-/// `a − b`, both below [`P`].
+/// Returns `a − b` modulo [`P`]. Both must be below `P`.
 pub(super) fn sub(a: u64, b: u64) -> u64 {
     if a >= b { a - b } else { a + P - b }
 }
 
-/// `a · b`, both below [`P`].
+/// Returns `a · b` modulo [`P`]. Both must be below `P`.
 pub(super) fn mul(a: u64, b: u64) -> u64 {
-    // 2⁴⁰ ≡ 87: the high half folds into the low one.
+    // 2⁴⁰ ≡ 87 (mod P), so the high 40 bits fold into the low 40.
     let product = u128::from(a) * u128::from(b);
     let (high, low) = ((product >> 40) as u64, product as u64 & ((1 << 40) - 1));
     (high * 87 + low) % P
 }
 
-/// The inverse of `a`, which is not zero (Fermat: aᴾ⁻²).
+/// Returns the multiplicative inverse of a non-zero `a`, as aᴾ⁻² (Fermat's little theorem).
 pub(super) fn inverse(a: u64) -> u64 {
     let (mut base, mut exponent, mut result) = (a, P - 2, 1);
     while exponent > 0 {

@@ -1,5 +1,5 @@
-//! Filtering of incoming entries before signature verification. Verification is the main cost of an
-//! entry, and the peer controls how many it sends (invariant I8).
+//! Per-session limits on incoming entries, applied before signature verification. Verification is
+//! the main cost of an entry, and the peer controls how many it sends (invariant I8).
 
 use crate::id::AuthorId;
 use crate::limits::{CARRY_WINDOW, PROVEN_VERIFICATIONS_PER_SESSION_MAX};
@@ -9,29 +9,29 @@ use crate::replica::author::Refusal;
 use crate::replica::{Replica, Shelf};
 use alloc::collections::BTreeMap;
 
-/// Entries of one author that fit into its core which one session passes on: a full window of
-/// both its logs. More can only be forged: verified ones would have filled the window.
+/// Maximum number of admissible entries accepted per author: a full relay window for each of its
+/// two logs. Any more must be forged, since valid ones would have filled the windows.
 const FITTING_MAX: u32 = 2 * CARRY_WINDOW;
 
-/// Entries of authors that no grant certifies which one session passes on. An honest peer sends
-/// the grant first.
+/// Maximum number of entries accepted from authors without a known grant. An honest peer sends the
+/// grant first.
 const UNCERTIFIED_MAX: u32 = 64;
 
-/// Authors that are counted at once.
+/// Maximum number of authors tracked in each counter map.
 const AUTHORS_MAX: usize = 1024;
 
-/// Counts what one session has passed on.
+/// Counts the entries that one session has forwarded for verification.
 #[derive(Debug, Default)]
 pub(super) struct Guard {
     fitting: BTreeMap<AuthorId, u32>,
-    /// Entries that the records do not admit, or that contradict what is held.
+    /// Entries that the author's records do not admit, or that contradict a stored entry.
     odd: BTreeMap<AuthorId, u32>,
     uncertified: u32,
 }
 
 impl Guard {
-    /// Whether the entry is passed on to be verified, and whether it may show a contradiction. One
-    /// that is held needs no verification.
+    /// Returns whether to forward an entry for verification, and whether it may reveal a double
+    /// spend. Entries that are already stored always pass, since they need no verification.
     pub(super) fn passes(
         &mut self,
         entry: &Entry,
@@ -52,7 +52,7 @@ impl Guard {
         }
         let carried = match author.admits(replica.trust(), bank_time, &claim) {
             Ok(()) => true,
-            // What the cache takes without a contradiction is no more than a core would have.
+            // Non-contradictory entries that fit the cache are bounded like those of the core.
             Err(Refusal::Proven | Refusal::OutOfScope) => {
                 author.displaced_by(replica.trust(), &claim) != Some(claim.id)
             }
@@ -61,14 +61,14 @@ impl Guard {
         let fits = carried && author.contradicted_by(&claim).is_none();
         let (counts, max) = match fits {
             true => (&mut self.fitting, FITTING_MAX),
-            // However many entries one equivocator signs, they cost little.
+            // A low limit keeps a double spender from forcing many signature checks.
             false => (&mut self.odd, PROVEN_VERIFICATIONS_PER_SESSION_MAX),
         };
         if counts.len() >= AUTHORS_MAX && !counts.contains_key(&id) {
             if !fits {
                 return (false, true);
             }
-            counts.clear(); // Rather count honest ones again than keep them all.
+            counts.clear(); // Reset the counters to bound memory.
         }
         let count = counts.entry(id).or_default();
         *count = count.saturating_add(1);

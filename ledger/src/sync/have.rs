@@ -12,15 +12,15 @@ use crate::replica::{Key, Replica};
 use crate::trust::Trust;
 use alloc::vec::Vec;
 
-/// How early an item is sent: each after the records that its verification needs.
+/// Send priority of an item, highest first. Each item follows the records needed to verify it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Rank {
     Certificate,
-    /// What certifies the author of evidence.
+    /// A grant of a frozen or double-spending author, which the peer needs before the evidence.
     EvidenceGrant,
     Evidence,
     OwnGrant,
-    /// Before the entries: it may raise what is carried of them.
+    /// Precedes the entries, because it may extend their relay window.
     OwnCheckpoint,
     OwnEntry,
     Grant,
@@ -30,10 +30,10 @@ pub(super) enum Rank {
     Cache,
 }
 
-/// An item to send, ordered by when.
+/// An item in the send queue: its priority, its order within that priority, and its key.
 pub(super) type QueuedItem = (Rank, u32, Key);
 
-/// What this side holds of a bank.
+/// Returns the local inventory of a bank's certificates and bulletin.
 pub(super) fn bank_vector(replica: &Replica, keys: &Keys, bank: BankNumber) -> BankVector {
     let certificates = replica.trust().of(bank).map(|held| (held.number, keys.tag(&held.id())));
     let bulletin = replica.bulletin(bank);
@@ -44,7 +44,7 @@ pub(super) fn bank_vector(replica: &Replica, keys: &Keys, bank: BankNumber) -> B
     }
 }
 
-/// What the side that sent `theirs` lacks of a bank.
+/// Appends to `due` the bank records that the peer's inventory lacks.
 pub(super) fn bank_lacks(
     replica: &Replica,
     keys: &Keys,
@@ -84,12 +84,13 @@ impl Serials {
         serials
     }
 
-    /// The bit that stands for a serial.
+    /// Returns the bitmap mask for `serial`, if it is within the bitmap's range.
     fn bit(&self, Serial(serial): Serial) -> Option<u64> {
         1u64.checked_shl(u32::from(self.top.checked_sub(serial)?))
     }
 
-    /// Whether the grant is not among those held: of one too far below nothing can be said.
+    /// Returns whether the grant is known to be missing. Serials below the bitmap's range are
+    /// unknown, and yield `false`.
     fn lacks(&self, serial: Serial) -> bool {
         match self.bit(serial) {
             _ if serial == Serial::ENROLMENT => !self.enrolled,
@@ -99,7 +100,7 @@ impl Serials {
     }
 }
 
-/// What this side holds of an author.
+/// Returns the local inventory of an author's records and entries.
 pub(super) fn held(author: &Author, keys: &Keys) -> AuthorInventory {
     let entries = author.carried();
     let run = |class| {
@@ -117,7 +118,7 @@ pub(super) fn held(author: &Author, keys: &Keys) -> AuthorInventory {
     }
 }
 
-/// Everything about an author, for a side that holds nothing of it.
+/// Appends all of an author's items to `due`, for a peer that has none.
 pub(super) fn all(author: &Author, id: AuthorId, own: bool, due: &mut Vec<QueuedItem>) {
     let proven = author.proof().is_some();
     records(author, id, own, proven || author.freeze().is_some(), |_| true, due);
@@ -154,18 +155,18 @@ fn records(
     }
 }
 
-/// What comparing a vector with what is held here says.
+/// The result of comparing a peer's have-vector with the local state.
 #[derive(Debug, Default)]
 pub(super) struct VectorDiff {
-    /// What the other side lacks.
+    /// Items that the peer lacks.
     pub(super) due: Vec<QueuedItem>,
-    /// What this side lacks.
+    /// Items to request from the peer.
     pub(super) want: Want,
-    /// The other side has the newer checkpoint: which entries it lacks is seen once that is here.
+    /// Whether the peer has a newer checkpoint, which must arrive before entries are compared.
     pub(super) later: bool,
 }
 
-/// Compares what the other side holds of an author with what is held here.
+/// Compares the peer's inventory of an author with the local state.
 pub(super) fn compare(
     trust: &Trust,
     author: &Author,
@@ -178,9 +179,9 @@ pub(super) fn compare(
     let ours = held(author, keys);
     compare_records(author, id, &ours, theirs, own, &mut compared);
     if theirs.proven || ours.proven {
-        return compared; // Entries of a proven author travel in the cache.
+        return compared; // A proven double spender's entries sync through the cache.
     }
-    // A checkpoint without effect decides nothing.
+    // Ignore a revoked checkpoint.
     let decided = author.checkpoint_in_effect(trust).map_or(0, |held| held.undecided_from());
     let wanted = |class, decided| {
         let Some(run) = theirs.run(class) else { return 0 };
@@ -190,7 +191,7 @@ pub(super) fn compare(
             lacking.filter(|(_, sequence)| ours.is_none_or(|ours| !ours.holds(*sequence)));
         lacking.fold(0, |bits, (bit, _)| bits | 1 << bit)
     };
-    // What a newer checkpoint of theirs decides is in no run of theirs.
+    // The peer's runs already exclude entries that its newer checkpoint has decided.
     compared.want.money = wanted(Class::Money, decided);
     compared.want.documents = wanted(Class::Document, 0);
     compared.later = version(theirs) > version(&ours);
@@ -220,14 +221,14 @@ fn compare_records(
         want.enrolment = theirs.serials.enrolled && !ours.serials.enrolled;
         let before = due.len();
         records(author, id, own, barred, |serial| theirs.serials.lacks(serial), due);
-        // No serial tells them apart: a bank signed two grants for one, or left gaps that a vector
-        // cannot show. Both sides tell all, and the merge rule decides.
+        // The grants differ but the serials do not: the bank signed two grants with one serial, or
+        // left gaps too wide for the bitmap. Exchange all and let the merge rule decide.
         if due.len() == before && want.serials == 0 && !want.enrolment {
             records(author, id, own, barred, |_| true, due);
             want.grants = true;
         }
     }
-    // Likewise where the versions are the same and the tags are not.
+    // If the versions are equal but the tags differ, both sides send their checkpoint.
     if ours.checkpoint != theirs.checkpoint {
         let (mine, other) = (version(ours), version(theirs));
         due.extend((mine >= other && mine.is_some()).then_some(checkpoint(id, own)));
@@ -239,12 +240,12 @@ fn compare_records(
     }
 }
 
-/// Certificate and number of the checkpoint held.
+/// Returns the certificate and number of an inventory's checkpoint.
 pub(super) fn version(held: &AuthorInventory) -> Option<(u16, u32)> {
     held.checkpoint.map(|(certificate, number, _)| (certificate, number))
 }
 
-/// The core entries that the other side lacks.
+/// Appends to `due` the core entries that the peer lacks.
 pub(super) fn entries(
     author: &Author,
     id: AuthorId,
@@ -259,7 +260,8 @@ pub(super) fn entries(
     for claim in &author.carried() {
         let sequence = claim.sequence();
         let run = theirs.run(claim.kind.class());
-        // Where a run ends, the tag tells two branches apart: the header leads to the proof.
+        // A different tag at the end of a run means a conflicting entry. Sending ours lets the peer
+        // build the double-spend proof.
         let same = run
             .filter(|run| run.holds(sequence))
             .is_some_and(|run| run.tag(sequence).is_none_or(|tag| tag == keys.tag(&claim.id)));
@@ -269,7 +271,7 @@ pub(super) fn entries(
     }
 }
 
-/// Everything that a vector shows, for a side that holds nothing of the author.
+/// Builds a request for everything in the peer's inventory of a locally unknown author.
 pub(super) fn want_all(theirs: &AuthorInventory, index: u16) -> Want {
     let bits = |run: &Option<Run>| run.as_ref().map_or(0, |run| run.bitmap);
     Want {
@@ -285,7 +287,7 @@ pub(super) fn want_all(theirs: &AuthorInventory, index: u16) -> Want {
     }
 }
 
-/// The items that answer a want.
+/// Appends to `due` the items that the peer requested.
 pub(super) fn wanted(
     author: &Author,
     id: AuthorId,
@@ -318,7 +320,7 @@ pub(super) fn wanted(
     }
 }
 
-/// What a vector that was sent said, as far as the answer to it needs.
+/// The parts of a sent have-vector that are needed to interpret the peer's request bitmaps.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SentVector {
     pub(super) author: AuthorId,

@@ -14,7 +14,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 impl Session {
-    /// The set that head symbols encode in this session.
+    /// Returns the digest elements that this session's head symbols encode.
     pub(super) fn head<'a>(
         &self,
         replica: &'a Replica,
@@ -46,7 +46,8 @@ impl Session {
         }
     }
 
-    /// Queues what the peer lacks of a subject of the head.
+    /// Queues a bank's records, or an author's freeze and proof, as the session's head mode
+    /// requires.
     pub(super) fn send_head(&mut self, replica: &Replica, shelf: &dyn Shelf, subject: &Subject) {
         match *subject {
             Subject::Author(author) if self.head_mode() == HeadMode::Evidence => {
@@ -56,7 +57,7 @@ impl Session {
         }
     }
 
-    /// Queues the freeze and proof of an author, behind all its grants.
+    /// Queues an author's grants, followed by its freeze and double-spend proof.
     fn queue_evidence(&mut self, replica: &Replica, shelf: &dyn Shelf, id: AuthorId) {
         let Some(author) = replica.peek(&id, shelf) else { return };
         let grant = |serial| Key::Grant(id, serial);
@@ -69,7 +70,7 @@ impl Session {
         self.add_due(due);
     }
 
-    /// Queues the subjects that the peer asks for by tag. Returns how many were looked at.
+    /// Queues the subjects that the peer requested by tag. Returns the number of subjects examined.
     pub(super) fn take_head_ask(
         &mut self,
         tags: &BTreeSet<u64>,

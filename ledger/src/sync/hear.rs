@@ -19,7 +19,8 @@ use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Head symbols after which a peer of an earlier release gets every live alert instead of more.
+/// Number of head symbols after which a peer of an earlier release is sent every live alert
+/// instead.
 const LIVE_HEAD_SYMBOLS_MAX: usize = 512;
 
 impl Session {
@@ -88,7 +89,7 @@ impl Session {
                 let looks = self.take_head_ask(&tags.into_iter().collect(), replica, shelf);
                 self.look(looks)?;
             }
-            // Behind a filter the cache looks empty.
+            // A filtered peer is treated as if the local cache were empty.
             Message::Cache(tags) if self.filter().is_some() => self.ask_for_cached(tags.iter()),
             Message::CacheAsk(_) if self.filter().is_some() => {}
             Message::Cache(tags) => {
@@ -114,7 +115,7 @@ impl Session {
                 }
                 passes
             }
-            // What came from the peer need not go back there.
+            // Do not echo a proof back to the peer that sent it.
             Ok(Item::Proof(proof)) if self.evidence_sent.len() < EVIDENCE_SENT_MAX => {
                 self.evidence_sent.insert(Key::Proof(proof.author()));
                 true
@@ -130,7 +131,7 @@ impl Session {
         if passes { alloc::vec![Out::Received(item)] } else { Vec::new() }
     }
 
-    /// Counts what is looked at.
+    /// Charges `looks` units of work to the session, and fails if that exceeds its budget.
     pub(super) fn look(&mut self, looks: u64) -> Result<(), SyncError> {
         self.looks = self.looks.saturating_add(looks);
         if self.looks > self.config.looks_max { Err(SyncError::TooManyLooks) } else { Ok(()) }
@@ -151,7 +152,7 @@ impl Session {
         let whole = self.whole(replica);
         if let Stream::Core(range) = stream {
             if whole.and_then(|whole| whole.and(&range)) != Some(range) {
-                return Ok(()); // Said before this side's scope was heard.
+                return Ok(()); // The peer sent these before it received our scope.
             }
             self.core_heard = true;
         } else if self.head_mode() == HeadMode::Live && self.terms.has_sent_alerts {
@@ -164,7 +165,7 @@ impl Session {
         let mut receiver = core::mem::take(&mut self.receiver);
         let told = receiver.take(whole, stream, start, symbols, |count| {
             let (ours, looked) = self.stream_symbols(replica, stream, count);
-            // Every message has all symbols of its stream decoded anew.
+            // Each message decodes the whole stream again, so charge for all its symbols.
             looks += looked + count as u64;
             ours
         });
@@ -184,7 +185,7 @@ impl Session {
         }
     }
 
-    /// Takes in which subjects differ.
+    /// Queues have-vectors, items or requests for the subjects that the decoded symbols identify.
     fn differ(
         &mut self,
         stream: Stream,
@@ -197,7 +198,7 @@ impl Session {
         if found.is_empty() {
             return;
         }
-        // Whether the other side holds the subject, if what was found makes sense.
+        // Whether the peer holds the subject, or `None` if the decoded state tag is invalid.
         let theirs = |delta: i64, ours: u32| match u32::try_from(delta + i64::from(ours)) {
             Ok(0) => Some(false),
             Ok(_) => Some(true),
@@ -283,7 +284,7 @@ impl Session {
         }))
     }
 
-    /// Where own authors lie that have something to send.
+    /// Returns the positions of this device's own authors that have core entries to send.
     pub(super) fn own_positions(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<u64> {
         let sends = |id: &&AuthorId| {
             replica.peek(id, shelf).is_some_and(|known| known.entries().next().is_some())
@@ -307,8 +308,8 @@ impl Session {
                 by_tag.insert(vector.author, (index, vector));
             }
         }
-        // Behind a filter, a peer must name a hidden author's position, or it could have a large
-        // bank's whole core scanned.
+        // A filtered peer must give a narrow range for a hidden author. Otherwise it could force a
+        // scan of a large bank's entire core.
         let searched = match self.filter().filter(|_| range.bits() < OUTSIDE_BITS) {
             Some(filter) => range.and(&filter.shown),
             None => Some(range),
@@ -327,9 +328,9 @@ impl Session {
             let own = self.config.own.contains(id);
             let compared = have::compare(replica.trust(), &author, *id, &self.keys, &theirs, own);
             if self.is_hidden(position) {
-                // A run's ends are wanted even if they are held or decided: the first entitles the
-                // peer to the outcomes, and the last reveals a fork. Wanting every entry would let
-                // a payer exhaust a carrier's budget.
+                // Request the first and last entry of each run, even if stored or decided. The
+                // first entitles the peer to the outcomes, and the last reveals a double spend.
+                // Requesting every entry would let a payer exhaust a relay's data budget.
                 let ends = |run: &Option<Run>| run.as_ref().map_or(0, Run::first_and_last);
                 let money = compared.want.money | ends(&theirs.money);
                 let documents = compared.want.documents | ends(&theirs.documents);
@@ -348,7 +349,7 @@ impl Session {
                 self.add_work(Work::Lacking(*id, theirs), *id);
             }
         }
-        // An author outside the other side's scope that is new here.
+        // The remaining vectors are for unknown authors. Request everything if in scope.
         if replica.scope().and(&range).is_some() {
             for (index, vector) in by_tag.into_values() {
                 self.wants.extend(vector.held.map(|theirs| have::want_all(&theirs, index)));
@@ -359,7 +360,7 @@ impl Session {
 
     fn take_wants(&mut self, wants: &[Want]) {
         for want in wants {
-            // Each vector is answered once.
+            // Serve at most one request per vector.
             let told = self.told.get_mut(usize::from(want.index)).and_then(Option::take);
             if let Some(told) = told {
                 self.add_work(Work::Wanted(*want, told), told.author);
@@ -370,7 +371,7 @@ impl Session {
     fn take_ranges(&mut self, buckets: &[Bucket], replica: &Replica) -> Result<(), SyncError> {
         for bucket in buckets {
             let range = bucket.range;
-            // Ascending and apart, so that no peer makes us look at ours twice in a turn.
+            // Require ascending, disjoint ranges, so that no author is scanned twice in a turn.
             if self.ranges_from.is_none_or(|from| range.first() < from) {
                 continue;
             }
@@ -398,7 +399,7 @@ impl Session {
         self.add_due(due);
     }
 
-    /// Symbols of this side of a stream from 0 on, and how many subjects were looked at.
+    /// Returns the first `count` local symbols of a stream, and the number of subjects examined.
     pub(super) fn stream_symbols(
         &self,
         replica: &Replica,

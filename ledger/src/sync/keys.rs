@@ -7,14 +7,14 @@ use crate::id::{AuthorId, Hash};
 use crate::record::item::Subject;
 use crate::replica::key;
 
-/// The keys of one session, from the link's handshake hash.
+/// The hash keys of one session, derived from the link's handshake hash.
 pub(super) struct Keys {
-    /// One key for each side, so that neither can answer with what it has just heard.
+    /// Each side has its own digest key, so that neither can echo the other's digest.
     pub(super) initiator: [u8; 32],
     pub(super) responder: [u8; 32],
     short: [u8; 32],
     tag: [u8; 32],
-    /// Where a walk over ranges starts: elsewhere in every contact.
+    /// Position at which the scan over ranges starts. It differs for every connection.
     pub(super) start: u64,
 }
 
@@ -30,17 +30,17 @@ impl Keys {
         }
     }
 
-    /// The tag of a subject, in 1..P.
+    /// Returns the session's short id for a bank or author, in `1..P`.
     pub(super) fn subject(&self, subject: &Subject) -> u64 {
         1 + wide(&self.short, &key::subject_bytes(subject)) % (P - 1)
     }
 
-    /// The tag of an author, in 1..P.
+    /// Returns the session's short id for an author, in `1..P`.
     pub(super) fn author(&self, author: &AuthorId) -> u64 {
         1 + wide(&self.short, &author.to_bytes()) % (P - 1)
     }
 
-    /// A subject and its state as symbols sum them.
+    /// Maps a subject and its state hash to the pair of tags that coded symbols sum.
     pub(super) fn element(&self, subject: &Subject, state: &Hash) -> Element {
         let author = match subject {
             Subject::Author(author) => self.author(author),
@@ -49,7 +49,7 @@ impl Keys {
         Element { author, state: self.state(state) }
     }
 
-    /// The tag of a state, in 1..2³².
+    /// Returns the non-zero 32-bit tag of a state hash.
     pub(super) fn state(&self, state: &Hash) -> u32 {
         self.tag(state).max(1)
     }
@@ -62,7 +62,7 @@ impl Keys {
         (self.wide_tag(id) >> 32) as u32
     }
 
-    /// A short tag over ids.
+    /// Returns a 16-bit keyed hash of a list of record ids.
     pub(super) fn short_tag(&self, ids: &[Hash]) -> u16 {
         let mut hasher = blake3::Hasher::new_keyed(&self.tag);
         for id in ids {

@@ -9,10 +9,10 @@ use crate::replica::Key;
 use crate::replica::range::Range;
 
 impl Session {
-    /// Bytes of memory that the session holds, about: what is on the heap beside the session
-    /// itself, with what its containers keep in reserve.
+    /// Returns an estimate of the session's memory use, in bytes, including spare container
+    /// capacity.
     pub fn memory_bytes(&self) -> usize {
-        // A node of a B-tree is half full at worst.
+        // Assume the worst case, in which B-tree nodes are half full.
         fn tree<T>(length: usize) -> usize {
             2 * length * size_of::<T>()
         }

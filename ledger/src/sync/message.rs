@@ -14,60 +14,62 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Bytes of the largest session message besides an item.
+/// Maximum size of a session message other than an item, in bytes.
 pub const MESSAGE_BYTES_MAX: usize = 60 * 1024;
-/// Children of one range.
+/// Number of child ranges into which a range is split.
 pub(super) const FAN_OUT: usize = 16;
-/// Bits that a child has more than its range.
+/// Prefix bits that each split adds.
 pub(super) const FAN_BITS: u8 = 4;
-/// Elements that a range lists instead of splitting further.
+/// Maximum number of elements that are listed for a range instead of splitting it.
 pub(super) const LIST_MAX: usize = 16;
-/// The most elements a listed range may have.
+/// Maximum number of listed elements accepted in a peer's range.
 pub(super) const LIST_ACCEPTED_MAX: usize = 64;
-/// Values inside one message; beside the byte limit this bounds the work of one message.
+/// Maximum number of values in one message. With the size limit, it bounds the work per message.
 pub(super) const PER_MESSAGE_MAX: usize = 2048;
-/// Ranges of own authors that one message names at most.
+/// Maximum number of the sender's own authors whose positions an estimate lists.
 pub(super) const OWN_NAMED_MAX: usize = 4;
 
-/// The tag of a message that carries one item; also valid outside a session.
+/// The tag byte of a message that carries one item. Such messages are also valid outside a session.
 pub const TAG_ITEM: u8 = 5;
 
-/// The two salted values that begin a session.
+/// The core and head digests in a session's opening message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SaltedDigests {
     pub(super) core: [u8; 6],
-    /// Two bytes are enough: where they are equal by chance, evidence goes with its author.
+    /// Two bytes suffice: after a chance collision, freezes and proofs still sync with the core.
     pub(super) head: [u8; 2],
 }
 
-/// Flag of an opening: reconcile even if the values are equal.
+/// Opening flag: reconcile even if the digests are equal.
 pub(super) const OPEN_FORCE: u8 = 1;
-/// Flag of an opening or its answer: the sender has alert sync. The flags below count only with it.
+/// Flag in an opening or its reply: the sender supports alert sync. The following flags are valid
+/// only with this one.
 pub(super) const FLAG_ALERTS: u8 = 2;
 /// The sender is a gateway.
 pub(super) const FLAG_GATEWAY: u8 = 4;
-/// The sender shows its peer only what concerns it.
+/// The sender filters its records, and sends only those that concern the peer.
 pub(super) const FLAG_FILTERS: u8 = 8;
-/// The sender would take part in an exchange of village ids.
+/// The sender supports the exchange of village ids.
 pub(super) const FLAG_VILLAGES: u8 = 16;
 /// The sender belongs to a named village.
 pub(super) const FLAG_NAMED: u8 = 32;
 
-/// What is reconciled by symbols.
+/// The set that a stream of coded symbols encodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stream {
-    /// Banks, and the evidence against authors.
+    /// The banks' records, and all freezes and double-spend proofs.
     Head,
-    /// The core of the authors in a range.
+    /// The core state of the authors in a range.
     Core(Range),
 }
 
-/// The bits of a range that say that the head is meant.
+/// Reserved prefix length that denotes the head stream.
 const HEAD: u8 = 0xff;
-/// The bits of a range that mark a message of alert sync. Only a peer with [`FLAG_ALERTS`] gets one.
+/// Reserved prefix length that marks an alert sync message. It is sent only to a peer that has set
+/// [`FLAG_ALERTS`].
 const ALERT_SYNC: u8 = 0xfe;
 
-/// A range of positions, and what is in it.
+/// A range of author positions, described by its elements or the sums of its child ranges.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Bucket {
     pub(super) range: Range,
@@ -75,7 +77,7 @@ pub(super) struct Bucket {
 }
 
 impl Bucket {
-    /// Its encoded size, at most.
+    /// Returns an upper bound on the encoded size, in bytes.
     pub(super) fn bytes(&self) -> usize {
         match &self.content {
             Content::Children(sums) => 10 + 8 * sums.len(),
@@ -88,11 +90,11 @@ impl Bucket {
 pub(super) enum Content {
     /// The fingerprint of each child range.
     Children([u64; FAN_OUT]),
-    /// Every element of the range: author tag and state, ascending by tag.
+    /// The author tag and state tag of every element in the range, by ascending author tag.
     Elements(Vec<(u64, u32)>),
 }
 
-/// What one side holds of a bank.
+/// A peer's inventory of one bank's certificates and bulletin.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct BankVector {
     pub(super) bank: BankNumber,
@@ -102,70 +104,71 @@ pub(super) struct BankVector {
     pub(super) bulletin: Option<(u16, u32, u32)>,
 }
 
-/// What both sides hold of banks that differ.
+/// The sender's inventories of the banks whose records differ.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct Banks {
-    /// Whether this answers vectors of the other side: then it is not answered again.
+    /// Whether this message is a reply, which must not be answered again.
     pub(super) answer: bool,
     pub(super) banks: List<BankVector, PER_MESSAGE_MAX>,
 }
 
-/// How a turn ends. The values are those of the side that speaks, keyed for it, so that neither
-/// side can answer with the value it has just heard.
+/// The marker that ends a turn. A final digest is keyed for its sender, so that neither side can
+/// echo the other's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) enum Turn {
-    /// The other side's turn.
+    /// The session continues with the peer's turn.
     More,
-    /// As `More`; the sender still has much to send and wants no more symbols for now.
+    /// Like `More`, but the sender has a large backlog and wants no new symbol streams yet.
     Busy,
-    /// Nothing was said and nothing is left to say.
+    /// The sender sent nothing in this turn and has nothing pending. Carries its core digest.
     Finished([u8; 6]),
 }
 
-/// One message.
+/// A sync session message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Message {
-    /// Tag 1: the opening, and nothing else in this turn.
+    /// Tag 1: the opening digests, as the initiator's entire first turn.
     Open(SaltedDigests),
-    /// Tag 2: the opening with flags; more follows up to the end of the turn.
+    /// Tag 2: the opening digests with flags. More messages follow until the turn ends.
     OpenMore(u8, SaltedDigests),
-    /// Tag 3: vectors of authors that differ, all from one range.
+    /// Tag 3: have-vectors of differing authors, all in one range.
     Have(Range, Vec<Vector>),
-    /// Tag 4.
+    /// Tag 4: the end of a turn.
     Turn(Turn),
-    /// Tag 5.
+    /// Tag 5: one encoded item.
     Item(Vec<u8>),
-    /// Tag 6: symbols of a stream, from the one with that number on.
+    /// Tag 6: consecutive coded symbols of a stream, with the index of the first.
     Symbols(Stream, u16, Vec<Symbol>),
-    /// Tag 7: so many symbols of a stream did not tell what differs.
+    /// Tag 7: a request for more symbols, with the number received so far.
     More(Stream, u16, Option<Box<Estimate>>),
     /// Tag 8: tags of cached items that the sender offers.
     Cache(List<u64, PER_MESSAGE_MAX>),
-    /// Tag 9: tags of offered items that the sender wants.
+    /// Tag 9: tags of offered items that the sender requests.
     CacheAsk(List<u64, PER_MESSAGE_MAX>),
-    /// Tag 10: answers to vectors.
+    /// Tag 10: requests for items listed in the peer's have-vectors.
     Wants(Vec<Want>),
-    /// Tag 11.
+    /// Tag 11: range descriptions, the fallback when symbols do not decode.
     Ranges(Vec<Bucket>),
-    /// Tag 11, marked: ranges of live alerts.
+    /// Tag 11 with the alert sync marker: range descriptions of live alerts.
     AlertRanges(Vec<Bucket>),
-    /// Tag 12.
+    /// Tag 12: inventories of bank records.
     Banks(Banks),
-    /// Tag 13: tags of evidence that the sender lacks.
+    /// Tag 13: tags of the banks and authors whose records, freezes or proofs the sender requests.
     HeadAsk(Vec<u64>),
-    /// Tag 14: the range of which the sender keeps the core.
+    /// Tag 14: the range of authors that the sender reconciles.
     Scope(Range),
-    /// Tag 14, marked: the responder's flags.
+    /// Tag 14 with the alert sync marker: the responder's flags.
     Flags(u8),
-    /// Tag 15, the answer to an opening whose value is the responder's own: nothing to reconcile.
+    /// Tag 15: the responder's reply when the opening digest matches its own, which ends the
+    /// session.
     Equal([u8; 2]),
 }
 
-/// What helps to cut a large difference into ranges.
+/// Data that lets the peer estimate the size of the difference and split it into ranges.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Estimate {
     pub(super) sketch: Sketch,
-    /// The highest 16 bits of the positions of own authors: their ranges go first.
+    /// The top 16 bits of the positions of the sender's own authors, whose ranges are sent first.
     pub(super) own: Vec<u16>,
 }
 
@@ -367,7 +370,7 @@ fn take_bucket(reader: &mut Reader<'_>) -> Result<Bucket, DecodeError> {
     Ok(Bucket { range, content })
 }
 
-/// Sends values in as many messages as they need, each of about `bytes_max` bytes at most.
+/// Sends `values` in as many messages as needed to keep each within about `bytes_max` bytes.
 pub(super) fn in_messages<T>(
     values: impl IntoIterator<Item = T>,
     bytes_max: usize,

@@ -14,14 +14,15 @@ use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-/// Bits of the range in which the other side looks for an author outside this side's scope.
+/// Prefix length of the range sent with an out-of-scope author's have-vector, which tells the peer
+/// where to find that author.
 pub(super) const OUTSIDE_BITS: u8 = 16;
 
-/// Cached items of one author that go before some of the next: as many as a peer looks at whatever
-/// they are.
+/// Cached items sent per author in each round-robin pass. A peer verifies this many
+/// unconditionally.
 const ROUND: u32 = PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 
-/// What this session has offered and not sent.
+/// Cached items that this session has offered but not sent.
 #[derive(Debug, Default)]
 pub(super) struct Offers(BTreeSet<Key>);
 
@@ -32,7 +33,8 @@ impl Offers {
 }
 
 impl Session {
-    /// The cached items offered on this link so far, to be given to its next session.
+    /// Ends the session, and returns the cached items offered on this link so far. Pass them to the
+    /// next session as [`super::Config::offered`].
     pub fn into_offered(self) -> BTreeSet<Key> {
         let mut offered = self.config.offered;
         while offered.len() > CACHE_OFFERED_MAX {
@@ -41,32 +43,32 @@ impl Session {
         offered
     }
 
-    /// Offers nothing of the cache in this session, to a peer that gets its part of it in another way.
+    /// Disables this session's offer of cached items, for a peer that receives them another way.
     pub fn offer_no_cache(&mut self) {
         self.offers.get_or_insert_default();
     }
 
-    /// Replaces this session's offer of the cache: it offers the entries of `authors` by their
-    /// vectors, wherever they lie, and the items in `cached`. Call it before the core is reconciled.
+    /// Replaces this session's offer of the whole cache with the entries of `authors`, in scope or
+    /// not, and the items in `cached`. Call it before the core is reconciled.
     pub fn offer_only(&mut self, authors: Vec<AuthorId>, cached: Vec<(Key, Hash)>) {
         self.chosen = Some((authors, cached));
     }
 
-    /// The driver has not sent an item that the session told it to send, because it keeps to a
-    /// budget: a cached one is offered again.
+    /// Reports that the caller skipped an [`Out::SendItem`], for example to stay within a data
+    /// budget. A cached item will be offered again.
     pub fn not_sent(&mut self, key: &Key) {
         self.config.offered.remove(key);
         self.not_given(key);
     }
 
-    /// Whatever becomes of it, an item does not count as offered by this session.
+    /// Stops tracking a pending offer, so that this session never records the item as offered.
     fn not_given(&mut self, key: &Key) {
         if let Some(Offers(open)) = &mut self.offers {
             open.remove(key);
         }
     }
 
-    /// An item is sent: if the session has offered it, that is done with.
+    /// Records an offered item as delivered when it is sent.
     pub(super) fn given(&mut self, key: &Key) {
         if let Some(Offers(open)) = &mut self.offers
             && open.remove(key)
@@ -75,7 +77,8 @@ impl Session {
         }
     }
 
-    /// The session has ended well: the other side holds what it has not asked for.
+    /// Records all pending offers as delivered when the session completes, because the peer already
+    /// holds whatever it did not request.
     pub(super) fn offers_answered(&mut self) {
         if let Some(Offers(open)) = &mut self.offers {
             self.config.offered.append(open);
@@ -97,8 +100,8 @@ impl Session {
             None => (Vec::new(), self.choose_cached(replica)),
         };
         self.offers = Some(Offers(fresh.iter().map(|(key, _)| *key).collect()));
-        // Entries of authors outside the scope are nobody's cache elsewhere: their vectors tell, but for
-        // those that dispute a checkpoint.
+        // Entries cached here for being out of scope are core entries at other nodes, so offer them
+        // by have-vector. Those that dispute a checkpoint are still offered by tag.
         let outside = fresh.iter().filter_map(|(key, _)| match key {
             Key::Entry(author, _) => Some(*author),
             _ => None,
@@ -118,9 +121,9 @@ impl Session {
         self.in_messages(tags, |_| 8, outs, message);
     }
 
-    /// The cached items that have not been offered on this link, or as many as one session offers:
-    /// own ones first, then on from the last one offered. The first time it begins somewhere, so that
-    /// of many short contacts each carries something else.
+    /// Selects up to `CACHE_OFFERS_MAX` cached items not yet offered on this link: this device's
+    /// own first, then those after the last one offered. The first session starts at a
+    /// pseudo-random offset, so that brief connections carry different items.
     fn choose_cached(&mut self, replica: &Replica) -> Vec<(Key, Hash)> {
         let offered = &self.config.offered;
         let fresh = replica.cached().filter(|(key, _)| !offered.contains(key));
@@ -139,7 +142,7 @@ impl Session {
         };
         if from >= others.len() {
             from = 0;
-            // More than can be remembered: all over again, for the other side asks for what it lacks.
+            // The cache is too large to track: start over. The peer requests only what it lacks.
             if replica.cached_len() > CACHE_OFFERED_MAX {
                 self.config.offered.clear();
             }
@@ -162,8 +165,8 @@ impl Session {
         self.cache_ask.extend(tags.take(room));
     }
 
-    /// What is asked for is due: some of every author, then some more, so that nobody who fills caches
-    /// stands before all others.
+    /// Queues the cached items that the peer requested, round-robin by author, so that an author
+    /// that floods the cache cannot starve the others.
     pub(super) fn give_cache(
         &mut self,
         asked: &[u64],
@@ -187,14 +190,15 @@ impl Session {
         self.look(entries.len() as u64)?;
         for (author, asked) in entries {
             let Some(known) = replica.peek(&author, shelf) else { continue };
-            // What showed the contradiction in this session was among the few that were looked at.
+            // If the proof is new in this session, its entries used up the peer's verification
+            // quota.
             let is_fresh = self.evidence_sent.contains(&Key::Proof(author));
             let by_use = known.cached_by_use().into_iter();
             let by_use = by_use.filter(|(_, claim)| asked.contains(&claim.id));
             for (place, (before, claim)) in (0..).zip(by_use) {
                 let key = Key::Entry(author, claim.id);
-                // The other side looks at so many that contradict something. More go only as far as
-                // they may contradict nothing, and are offered again if they are not held then.
+                // The peer verifies only `ITEMS_PER_ROUND` contradictory entries per author. Beyond
+                // those, send only entries that may be uncontested, and offer them again later.
                 if place >= ROUND || is_fresh {
                     self.not_given(&key);
                 }

@@ -12,26 +12,26 @@ use crate::replica::range::Range;
 use crate::sort::OrderBy;
 use alloc::vec::Vec;
 
-/// Elements that a range lists instead of splitting further.
+/// Maximum number of elements that are listed for a range instead of splitting it.
 pub(super) const LISTED: usize = LIST_MAX;
 
-/// The members of a set that lie in a range: position, author and element, by position.
+/// An iterator over the position, author and digest element of each set member, by position.
 pub(super) trait Members<'a>: Iterator<Item = (u64, &'a AuthorId, &'a Hash)> {}
 
 impl<'a, T: Iterator<Item = (u64, &'a AuthorId, &'a Hash)>> Members<'a> for T {}
 
-/// What comparing one range with the peer's says.
+/// The result of comparing one range with the peer's.
 #[derive(Debug, Default)]
 pub(super) struct Differences {
-    /// Ranges to ask about further.
+    /// Child ranges whose sums differ, to be compared next.
     pub(super) ranges: Vec<Range>,
-    /// Authors that both hold and that differ, or, without an id, that only the other side holds.
+    /// Tags of the authors whose state differs. The id is `None` if only the peer has the author.
     pub(super) differing: Vec<(u64, Option<AuthorId>)>,
-    /// Authors that the other side lacks.
+    /// Authors that the peer lacks.
     pub(super) lacking: Vec<AuthorId>,
 }
 
-/// Compares a range of the peer with ours.
+/// Compares the peer's description of a range with the local set, and appends the differences.
 pub(super) fn compare<'a, M: Members<'a>>(
     set: impl Fn(Range) -> M,
     keys: &Keys,
@@ -51,7 +51,7 @@ pub(super) fn compare<'a, M: Members<'a>>(
     }
 }
 
-/// What this side says of a range.
+/// Describes a local range: by its elements if there are few, otherwise by its children's sums.
 pub(super) fn bucket<'a, M: Members<'a>>(
     set: impl Fn(Range) -> M,
     keys: &Keys,
@@ -76,7 +76,7 @@ fn child(range: &Range, at: usize) -> Option<Range> {
 fn sums<'a>(members: impl Members<'a>, keys: &Keys, range: &Range) -> [u64; FAN_OUT] {
     let mut sums = [0u64; FAN_OUT];
     if range.bits() > 64 - FAN_BITS {
-        return sums; // No children: nothing to compare.
+        return sums; // The range is too narrow to split.
     }
     let shift = 64 - u32::from(range.bits() + FAN_BITS);
     for (position, _, element) in members {
@@ -86,7 +86,7 @@ fn sums<'a>(members: impl Members<'a>, keys: &Keys, range: &Range) -> [u64; FAN_
     sums
 }
 
-/// The authors of a range, ascending by tag.
+/// Returns the author tag, state tag and id of each member, by ascending author tag.
 fn elements<'a>(members: impl Members<'a>, keys: &Keys) -> Vec<(u64, u32, AuthorId)> {
     let of = |(_, author, element): (_, &AuthorId, _)| {
         (keys.author(author), keys.state(element), *author)
@@ -97,7 +97,7 @@ fn elements<'a>(members: impl Members<'a>, keys: &Keys) -> Vec<(u64, u32, Author
     elements
 }
 
-/// Walks both ascending lists once.
+/// Compares two lists, both sorted by author tag, in one merge pass.
 fn compare_elements(ours: &[(u64, u32, AuthorId)], theirs: &[(u64, u32)], into: &mut Differences) {
     let mut ours = ours.iter().peekable();
     for (author, state) in theirs {

@@ -10,22 +10,22 @@ use super::symbols::{Element, mix};
 
 const LEVELS: usize = 14;
 const CELLS: usize = 32;
-/// Bytes of a sketch.
+/// Size of a sketch, in bytes.
 pub(super) const SKETCH_BYTES: usize = LEVELS * CELLS;
 
-/// Fewer equal cells than this say too little.
+/// Minimum number of equal cells on a level for a reliable estimate.
 const EQUAL_MIN: usize = 8;
 
-/// `CELLS · ln(CELLS / equal)` in sixteenths, for 8 and more equal cells.
+/// Lookup table of `CELLS · ln(CELLS / equal)` in sixteenths, for `equal` from 8 to 32.
 const COUNTS: [u32; CELLS - EQUAL_MIN + 1] = [
     710, 649, 596, 547, 502, 461, 423, 388, 355, 324, 295, 267, 241, 216, 192, 169, 147, 126, 106,
     87, 68, 50, 33, 16, 0,
 ];
 
-/// The sums of one set.
+/// The cell sums of one set, level by level.
 pub(super) type Sketch = [u8; SKETCH_BYTES];
 
-/// Adds up a sketch.
+/// Computes the sketch of a set.
 pub(super) fn sketch(elements: impl Iterator<Item = Element>) -> Sketch {
     let mut sums = [0u8; SKETCH_BYTES];
     for Element { author, state } in elements {
@@ -38,14 +38,14 @@ pub(super) fn sketch(elements: impl Iterator<Item = Element>) -> Sketch {
     sums
 }
 
-/// How many subjects differ, roughly.
+/// Estimates the number of subjects that differ between two sketched sets.
 pub(super) fn estimate(ours: &Sketch, theirs: &Sketch) -> u64 {
     let mut sixteenths = 0;
     for (level, (ours, theirs)) in ours.chunks(CELLS).zip(theirs.chunks(CELLS)).enumerate().rev() {
         let equal = ours.iter().zip(theirs).filter(|(ours, theirs)| ours == theirs).count();
         match equal.checked_sub(EQUAL_MIN).and_then(|at| COUNTS.get(at)) {
             Some(count) => sixteenths += u64::from(*count),
-            // What lies above this level is its share 2⁻ˡᵉᵛᵉˡ⁻¹ of all.
+            // This level is saturated. Scale up the higher ones, which sample 2⁻ˡᵉᵛᵉˡ⁻¹ of the set.
             None => return ((sixteenths << (level + 1)) / 16).max(1 << (level + 5)),
         }
     }
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn counts_are_the_logarithms() {
         for (at, count) in COUNTS.iter().enumerate() {
-            // cells · ln(cells / equal), as a sum of 1/x over small steps: no floats here.
+            // Approximate cells · ln(cells / equal) by integrating 1/x, to avoid floating point.
             let (from, to) = ((at + EQUAL_MIN) as u64 * 1000, CELLS as u64 * 1000);
             let sum: u64 = (from..to).map(|x| 512 * 1_000_000_000 / x).sum();
             let expected = sum / 1_000_000_000;

@@ -17,11 +17,12 @@ use crate::sort::OrderBy;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-/// Authors' items that are spelled out at once, so that they go by rank.
+/// Number of items expanded from the work queue at once, so that they can be sent in priority
+/// order.
 const SPELLED_OUT: usize = 512;
 
 impl Session {
-    /// Says everything gathered, and ends the turn.
+    /// Sends the pending messages and one window of items, then ends the turn.
     pub(super) fn speak(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let before = outs.len();
         let new = !self.peer_busy && !self.is_busy();
@@ -47,11 +48,11 @@ impl Session {
         self.speak_more(replica, shelf, outs);
         self.speak_ranges(replica, outs);
         self.speak_alert_ranges(replica, outs);
-        // The first items come before more of what may lead to items: a contact that ends then has
-        // gained.
+        // Start new symbol streams only once some items have been transferred, or none are
+        // expected, so that a brief connection still makes progress.
         self.speak_symbols(new && (self.gained || !leads_to_items), replica, outs);
         self.speak_cache_ask(outs);
-        // What comes with the opening is no answer yet, and nothing is over.
+        // The initiator's opening turn never offers the cache or finishes the session.
         let opening = self.initiator && self.turns == 0;
         if outs.len() == before && !opening && self.is_silent_but_cache() {
             self.offer_cache(replica, shelf, outs);
@@ -84,7 +85,7 @@ impl Session {
         self.in_messages(tags, |_| 5, outs, message);
     }
 
-    /// Of more than one turn sends, the first by rank go: evidence before all else.
+    /// Adds items to the send queue. If it overflows, the lowest-priority items are dropped.
     pub(super) fn add_due(&mut self, due: Vec<QueuedItem>) {
         for item in due {
             let evidence = matches!(item.0, Rank::EvidenceGrant | Rank::Evidence);
@@ -126,12 +127,12 @@ impl Session {
     fn speak_items(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let (mut bytes, mut items, mut has_alerts) = (0, 0, true);
         while bytes < self.window && items < ITEMS_PER_TURN_MAX {
-            // Alerts follow the certificates, within a window of their own.
+            // Alerts are sent right after the certificates, and have a separate byte budget.
             let is_certificate = |(rank, ..): &QueuedItem| *rank == Rank::Certificate;
             if !self.due.first().is_some_and(is_certificate) && core::mem::take(&mut has_alerts) {
                 items += self.speak_alerts(replica, outs);
             }
-            // What is asked for of the cache goes behind all else, which may certify its authors.
+            // Send cached items last, since other items may include their authors' grants.
             if self.due.first().is_none_or(|(rank, ..)| *rank == Rank::Cache) {
                 self.spell_out(replica, shelf);
             }
@@ -228,7 +229,7 @@ impl Session {
         let per_message = (self.message_bytes().saturating_sub(16) / SYMBOL_BYTES).max(1);
         for due in self.sender.turn(new) {
             let (symbols, looks) = self.stream_symbols(replica, due.stream, due.to);
-            // Beyond the limit the next look ends the session; what is begun is said.
+            // Finish this turn even if it exceeds the work budget. The next check ends the session.
             self.looks = self.looks.saturating_add(looks + due.to as u64);
             let from = self.sender.send_from(&due, &symbols);
             let chunks = symbols.get(from..).unwrap_or_default().chunks(per_message);
@@ -247,7 +248,7 @@ impl Session {
     }
 }
 
-/// Bytes of an item, about: what the window counts.
+/// Returns the approximate size of an item, in bytes, as charged to the send window.
 fn about_bytes(key: &Key) -> usize {
     match key {
         Key::Checkpoint(_) | Key::Proof(_) | Key::Grant(..) => 400,

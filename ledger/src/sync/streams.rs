@@ -13,58 +13,58 @@ use crate::replica::range::Range;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Symbols that the first message about the core has: enough for ten differing authors in 97 of
-/// 100 contacts.
+/// Number of core symbols in the first message. They decode ten differing authors 97 % of the time.
 pub(super) const FIRST_CORE: usize = 28;
-/// Symbols that the first message about the head has.
+/// Number of head symbols in the first message.
 pub(super) const FIRST_HEAD: usize = 8;
-/// Differing authors that one stream over everything is to find; more go into ranges.
+/// Largest estimated difference, in authors, that one stream handles. Larger ones are split.
 const WHOLE_MAX: u64 = 48;
-/// Differing authors that a range has at most, on average.
+/// Maximum expected number of differing authors per range after a split.
 const RANGE_MAX: u64 = 24;
-/// Differing authors that the first ranges hold together.
+/// Expected number of differing authors in all the ranges started in the first turn.
 const WINDOW_FIRST: u64 = 24;
-/// Differing authors that the ranges of one turn hold together at most.
+/// Maximum expected number of differing authors in all the ranges started in one turn.
 const WINDOW_MAX: u64 = 512;
-/// Bits that a range has at most, so that even the least differ in something.
+/// Maximum prefix length of the ranges that a split produces.
 const BITS_MAX: u8 = 40;
-/// Symbols taken and not yet decoded that are kept at most.
+/// Maximum number of received symbols buffered while their streams do not decode.
 const KEPT_MAX: usize = 4096;
 
-/// Symbols to send.
+/// A span of symbols that is queued for sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PendingSymbols {
     pub(super) stream: Stream,
-    /// How many the other side has.
+    /// Number of the stream's symbols that the peer already has.
     pub(super) from: usize,
-    /// How many it is to have.
+    /// Number of symbols that the peer will have afterwards.
     pub(super) to: usize,
 }
 
-/// The walk over ranges.
+/// The schedule for sending a large difference as one stream per subrange.
 #[derive(Clone, Debug)]
 struct Plan {
-    /// What is cut, and into how many bits' worth of ranges.
+    /// The range that is split into 2^`bits` subranges.
     whole: Range,
     bits: u8,
-    /// Symbols for each range at first.
+    /// Initial number of symbols per subrange.
     symbols: usize,
-    /// Ranges of own authors, by their number.
+    /// Indexes of the subranges that contain either side's own authors, which are sent first.
     first: Vec<u64>,
-    /// How many of those have been sent.
+    /// Number of subranges in `first` that have been sent.
     first_sent: usize,
-    /// The number of the range to start with, and how many have been looked at from there.
+    /// Index of the subrange at which the scan starts. `walked` counts those visited since.
     start: u64,
     walked: u64,
-    /// Differing authors that a range has on average.
+    /// Expected number of differing authors per subrange.
     differ: u64,
     window: u64,
-    /// Ranges begun in the last turn, or gone on with where none were.
+    /// Number of streams started in the last turn, or continued if none were started.
     begun: usize,
 }
 
 impl Plan {
-    /// The next range, and how many symbols it is to have: more if it is to decode at once.
+    /// Returns the next subrange and its initial symbol count, which is doubled for priority
+    /// subranges so that they decode at once.
     fn next(&mut self) -> Option<(Range, usize)> {
         if let Some(number) = self.first.get(self.first_sent).copied() {
             self.first_sent += 1;
@@ -91,19 +91,19 @@ impl Plan {
     }
 }
 
-/// What this side sends.
+/// Scheduler for outgoing symbol streams.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sender {
     due: Vec<PendingSymbols>,
     plan: Option<Plan>,
-    /// The first symbol of each stream that the last turn had: the set that it is about.
+    /// Symbol 0 of each stream sent in the last turn. It changes whenever the encoded set does.
     about: BTreeMap<Stream, Symbol>,
-    /// As `about`, while a turn is being made.
+    /// The previous value of `first_symbols`, while a turn is being built.
     before: BTreeMap<Stream, Symbol>,
 }
 
 impl Sender {
-    /// Whether nothing is left to send.
+    /// Returns whether nothing is left to send.
     pub(super) fn is_done(&self) -> bool {
         self.due.is_empty() && self.plan.as_ref().is_none_or(Plan::is_done)
     }
@@ -113,8 +113,8 @@ impl Sender {
         self.due.push(PendingSymbols { stream, from: 0, to: symbols });
     }
 
-    /// Queues more symbols of a stream of the last turn, which the other side could not decode with
-    /// `next`. Of others nobody asks who keeps to the protocol.
+    /// Queues more symbols for a stream that the peer could not decode from its first `next`, up to
+    /// at least `least`. Requests for streams that were not in the last turn are ignored.
     pub(super) fn go_on(&mut self, stream: Stream, next: usize, least: usize) {
         let to = (next + (next / 2).max(8)).max(least).min(STREAM_SYMBOLS_MAX);
         let asked = self.due.iter().any(|due| due.stream == stream);
@@ -123,8 +123,9 @@ impl Sender {
         }
     }
 
-    /// Cuts a difference of about `differ` authors within `whole` into streams. `own` are positions
-    /// of own authors on both sides, and `start` where the walk begins.
+    /// Splits `whole` into one stream per subrange, given an estimate of `differ` differing
+    /// authors. `own` lists the positions of both sides' own authors, and the scan begins at
+    /// `start`.
     pub(super) fn plan(&mut self, whole: Range, differ: u64, next: usize, own: &[u64], start: u64) {
         if self.plan.is_some() {
             return;
@@ -154,8 +155,9 @@ impl Sender {
         });
     }
 
-    /// What to send in this turn. `new` is whether ranges may be begun. Of more than a turn may have
-    /// the rest is left out: the other side compares ranges instead.
+    /// Returns the symbols to send in this turn, starting new subranges only if `new` is set.
+    /// Streams beyond the per-turn limit are dropped, and the peer falls back to range sums for
+    /// them.
     pub(super) fn turn(&mut self, new: bool) -> Vec<PendingSymbols> {
         self.before = core::mem::take(&mut self.about);
         let mut left = SYMBOLS_PER_TURN_MAX;
@@ -168,11 +170,11 @@ impl Sender {
         };
         let mut due = core::mem::take(&mut self.due);
         due.retain(&mut fits);
-        // The first ranges answer a question: they go whatever else is to be sent.
+        // The first subranges answer the peer's request, so they start even if `new` is false.
         let begun = |plan: &mut Plan| plan.walked + plan.first_sent as u64 > 0;
         let Some(plan) = self.plan.as_mut() else { return due };
-        // While most of what was begun last does not decode, symbols for it come first: a contact
-        // that ends then has gained.
+        // While most of the last batch is undecoded, extend it before starting more, so that a
+        // brief connection still makes progress.
         if begun(plan) && (!new || 2 * due.len() > plan.begun) {
             plan.begun = due.len();
             return due;
@@ -181,7 +183,7 @@ impl Sender {
         plan.window = (plan.window * 2).min(WINDOW_MAX);
         let before = due.len();
         for _ in 0..ranges {
-            // Room for the largest that could come, so that none is passed over.
+            // Reserve room for the largest possible stream, so that no subrange is skipped.
             if left < 2 * plan.symbols {
                 break;
             }
@@ -193,8 +195,8 @@ impl Sender {
         due
     }
 
-    /// Which of the symbols from 0 on are to be sent: all of them if the set has changed since the
-    /// first were.
+    /// Returns the index of the first symbol to send, which is 0 if the set has changed since the
+    /// stream's earlier symbols were sent.
     pub(super) fn send_from(&mut self, due: &PendingSymbols, symbols: &[Symbol]) -> usize {
         let first = symbols.first().copied().unwrap_or_default();
         let same = self.before.get(&due.stream) == Some(&first);
@@ -212,43 +214,45 @@ impl Sender {
     }
 }
 
-/// Symbols with which a range of so many differing authors decodes most of the time.
+/// Returns the number of symbols that usually suffices to decode `differ` differences.
 fn symbols_for(differ: u64) -> usize {
     usize::try_from(differ * 8 / 5).unwrap_or(STREAM_SYMBOLS_MAX).min(STREAM_SYMBOLS_MAX - 6) + 6
 }
 
-/// A stream that does not tell yet what differs.
+/// The buffered symbols of a stream that does not decode yet.
 #[derive(Clone, Debug, Default)]
 struct UndecodedStream {
     symbols: Vec<Symbol>,
-    /// Some differences came out already: few symbols are lacking.
+    /// Whether enough differences have been peeled that few more symbols should be needed.
     close: bool,
-    /// More were asked for and have not come.
+    /// Whether more symbols have been requested and have not arrived.
     asked: bool,
 }
 
-/// What this side takes.
+/// Buffer for incoming symbol streams.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Receiver {
     open: BTreeMap<Stream, UndecodedStream>,
 }
 
-/// What the symbols of one stream say.
+/// The result of adding symbols to a stream.
 #[derive(Debug)]
 pub(super) enum StreamOutcome {
-    /// Symbols that do not follow those that are here.
+    /// The symbols do not continue the buffered ones, and were ignored.
     Nothing,
-    /// Too much is waiting for more symbols already.
+    /// The buffer is full, and the stream was abandoned.
     TooMuch,
-    /// So many are not enough.
+    /// More symbols are needed.
     More,
-    /// All that differs.
+    /// The stream decoded to these differences.
     All(Vec<Difference>),
 }
 
 impl Receiver {
-    /// Takes symbols of the other side, of the head or a range within `whole`. `ours` gives as many
-    /// symbols of this side, from 0 on: its set may have changed since earlier ones came.
+    /// Buffers the peer's symbols for the head or a range within `whole`, and tries to decode them.
+    ///
+    /// `ours(n)` must return the first `n` local symbols. They are recomputed on each call, because
+    /// the local set may have changed.
     pub(super) fn take(
         &mut self,
         whole: Range,
@@ -258,7 +262,7 @@ impl Receiver {
         ours: impl FnOnce(usize) -> Vec<Symbol>,
     ) -> StreamOutcome {
         if stream != Stream::Head && stream != Stream::Core(whole) {
-            // The other side cuts into ranges what was to be one stream.
+            // The peer has split the full-range stream into subranges.
             self.open.remove(&Stream::Core(whole));
         }
         let kept: usize = self.open.values().map(|open| open.symbols.len()).sum();
@@ -288,7 +292,8 @@ impl Receiver {
         }
     }
 
-    /// What to ask for: streams, how many symbols of each are here, and whether few are lacking.
+    /// Returns the streams for which to request more symbols, each with its buffered symbol count
+    /// and whether it is nearly decoded.
     pub(super) fn ask(&mut self) -> Vec<(Stream, usize, bool)> {
         let ask = self.open.iter_mut().filter(|(_, open)| !open.asked).map(|(stream, open)| {
             open.asked = true;
@@ -297,8 +302,8 @@ impl Receiver {
         ask.collect()
     }
 
-    /// Gives up, at the end of the other side's turn, what was asked for and has not come, and what
-    /// has as many symbols as a stream may have.
+    /// Removes and returns the streams whose request the peer did not answer, or that have reached
+    /// their maximum length. Called at the end of the peer's turn.
     pub(super) fn give_up(&mut self) -> Vec<Stream> {
         let hopeless =
             |open: &UndecodedStream| open.asked || open.symbols.len() >= STREAM_SYMBOLS_MAX;

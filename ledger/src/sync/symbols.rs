@@ -14,19 +14,19 @@
 use super::field::{P, add, inverse, mul, sub};
 use alloc::vec::Vec;
 
-/// Bytes of one symbol.
+/// Size of an encoded symbol, in bytes.
 pub(super) const SYMBOL_BYTES: usize = 12;
-/// Symbols of one stream at most: beyond, ranges are compared.
+/// Maximum number of symbols in one stream. Beyond it, the session falls back to range sums.
 pub(super) const STREAM_SYMBOLS_MAX: usize = 1024;
 
-/// One subject as a session names it: `author` in 1..P, `state` in 1..2³².
+/// A set member, as two session-keyed tags: `author` in `1..P` and `state` in `1..2³²`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Element {
     pub(super) author: u64,
     pub(super) state: u32,
 }
 
-/// A sum over subjects.
+/// A coded symbol: three sums over the subjects that map to its index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Symbol {
     /// Σ state, modulo P.
@@ -56,12 +56,12 @@ impl Symbol {
         *self == Self::default()
     }
 
-    /// The one subject that this difference consists of, if it is one.
+    /// Returns the differing subject if this symbol is pure, meaning that it contains exactly one.
     fn single(&self) -> Option<Difference> {
         if self.state == 0 || self.product == 0 {
             return None;
         }
-        // States are below 2³², so their differences are small on either side of zero.
+        // State tags are below 2³², so a true difference is close to zero modulo P.
         let delta = if self.state > P / 2 { -((P - self.state) as i64) } else { self.state as i64 };
         if delta.unsigned_abs() > u64::from(u32::MAX) {
             return None;
@@ -71,7 +71,7 @@ impl Symbol {
         holds.then_some(Difference { author, delta })
     }
 
-    /// The symbol's bytes.
+    /// Encodes the symbol.
     pub(super) fn to_bytes(self) -> [u8; SYMBOL_BYTES] {
         let (state, product) = (self.state.to_le_bytes(), self.product.to_le_bytes());
         let check = self.check.to_le_bytes();
@@ -82,7 +82,7 @@ impl Symbol {
         })
     }
 
-    /// The symbol of these bytes, if they are the encoding of one.
+    /// Decodes a symbol. Returns `None` if a sum is not below `P`.
     pub(super) fn from_bytes(bytes: &[u8; SYMBOL_BYTES]) -> Option<Self> {
         let five = |from: usize| {
             let wide = core::array::from_fn(|at| if at < 5 { bytes[from + at] } else { 0 });
@@ -96,16 +96,16 @@ impl Symbol {
     }
 }
 
-/// A subject that differs.
+/// A subject whose state differs between the peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Difference {
     pub(super) author: u64,
-    /// Their state less ours; a side that does not hold the subject has state 0.
+    /// The peer's state tag minus the local one. A missing subject has state 0.
     pub(super) delta: i64,
 }
 
 pub(super) fn mix(value: u64) -> u64 {
-    // The finalizer of SplitMix64 (Steele, Lea and Flood, 2014).
+    // The SplitMix64 finaliser (Steele, Lea and Flood, 2014).
     let value = (value ^ value >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let value = (value ^ value >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
     value ^ value >> 31
@@ -115,9 +115,11 @@ fn check(author: u64) -> u16 {
     mix(author) as u16 | 1
 }
 
-/// The symbols that a subject maps to, ascending from 0: `n` with a chance of 1 / (1 + n/2).
-/// Integers only, so that every machine has the same. The first 32 are drawn one by one, which is
-/// where nearly all work is; behind them the distance to the next is drawn.
+/// An iterator over the ascending indexes of the symbols to which a subject maps. Index `n` has
+/// probability 1 / (1 + n/2).
+///
+/// It uses only integer arithmetic, so all platforms agree. The first 32 indexes, which account for
+/// nearly all the work, are sampled individually. After those, it samples the gap to the next.
 #[derive(Clone, Copy, Debug)]
 struct SymbolIndices {
     seed: u64,
@@ -165,7 +167,7 @@ impl Iterator for SymbolIndices {
     }
 }
 
-/// Adds up the symbols `from` and following, as many as the slice has.
+/// Adds `elements` into `symbols`, which holds the consecutive symbols that start at index `from`.
 pub(super) fn sum(elements: impl Iterator<Item = Element>, from: usize, symbols: &mut [Symbol]) {
     let end = from + symbols.len();
     for Element { author, state } in elements {
@@ -178,7 +180,7 @@ pub(super) fn sum(elements: impl Iterator<Item = Element>, from: usize, symbols:
     }
 }
 
-/// Finds what differs from the difference of both sides' symbols.
+/// A peeling decoder, which recovers the set difference from both sides' symbols.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Decoder {
     symbols: Vec<Symbol>,
@@ -192,7 +194,7 @@ impl Decoder {
         self.symbols.len()
     }
 
-    /// Takes the next symbols of both sides, as many of each.
+    /// Appends equally many further symbols from each side, and resumes decoding.
     pub(super) fn extend(&mut self, theirs: &[Symbol], ours: &[Symbol]) {
         let from = self.symbols.len();
         self.symbols.extend(theirs.iter().zip(ours).map(|(theirs, ours)| theirs.minus(ours)));
@@ -202,13 +204,13 @@ impl Decoder {
         self.peel();
     }
 
-    /// What differs, once all of it is known.
+    /// Returns the set difference, once it is fully decoded.
     pub(super) fn differences(&self) -> Option<&[Difference]> {
         let all = !self.failed && !self.symbols.is_empty();
         (all && self.symbols.iter().all(Symbol::is_zero)).then_some(&self.found)
     }
 
-    /// How many differences have come out so far.
+    /// Returns the number of differences recovered so far.
     pub(super) fn found(&self) -> usize {
         self.found.len()
     }
@@ -223,7 +225,7 @@ impl Decoder {
             {
                 continue;
             }
-            // Of honest symbols no more than their number ever comes out.
+            // Honest symbols never yield more differences than there are symbols.
             if self.found.len() >= self.symbols.len() {
                 self.failed = true;
                 return;
@@ -233,7 +235,8 @@ impl Decoder {
         }
     }
 
-    /// Takes a difference out of the symbols from `from` on, and notes which have changed.
+    /// Subtracts a recovered difference from the symbols at index `from` and above, and records the
+    /// affected indexes in `changed`.
     fn take_out(&mut self, one: Difference, from: usize, mut changed: Option<&mut Vec<usize>>) {
         let Difference { author, delta } = one;
         let whole = delta.unsigned_abs();
@@ -258,7 +261,7 @@ mod tests {
     use super::*;
     use alloc::collections::BTreeMap;
 
-    /// `count` subjects, other ones for every seed.
+    /// Generates `count` pseudo-random subjects from `seed`.
     fn elements(seed: u64, count: u64) -> Vec<Element> {
         (0..count)
             .map(|at| {
@@ -269,7 +272,7 @@ mod tests {
             .collect()
     }
 
-    /// Symbols that it takes to find the difference, and the difference.
+    /// Decodes the difference of two sets, and returns it with the number of symbols needed.
     fn decode(ours: &[Element], theirs: &[Element]) -> (usize, BTreeMap<u64, i64>) {
         let mut decoder = Decoder::default();
         loop {
@@ -309,7 +312,7 @@ mod tests {
         }
     }
 
-    /// What the numbers of symbols in `plan` rest on.
+    /// Measures the decoding overhead on which the symbol counts in `Sender::plan` are based.
     #[test]
     #[ignore = "long: thousands of sets"]
     fn few_symbols_are_enough() {
@@ -349,8 +352,8 @@ mod tests {
         }
     }
 
-    /// A draw of exactly 1, which leaves no root in 64 bits: the peer chooses tags, and there are
-    /// many such.
+    /// A draw of exactly 1 overflows the 64-bit square root input. A peer chooses its tags, and
+    /// many of them produce that draw.
     #[test]
     #[ignore = "long: a search"]
     fn the_highest_draw_steps_by_one() {
@@ -358,7 +361,7 @@ mod tests {
             let seed = author.wrapping_add(9u64.wrapping_mul(0x9e37_79b9_7f4a_7c15));
             mix(seed) >> 32 == u64::from(u32::MAX)
         };
-        // What `mix` takes to such a draw, nine steps back: found, not searched for at random.
+        // Find an author whose ninth draw is the maximum by inverting `mix`.
         let author = (0..u64::from(u32::MAX))
             .map(|low| unmix(u64::from(u32::MAX) << 32 | low))
             .map(|seed| seed.wrapping_sub(9u64.wrapping_mul(0x9e37_79b9_7f4a_7c15)))
@@ -368,7 +371,7 @@ mod tests {
         assert_eq!(SymbolIndices::of(author).find(|place| *place > 31), Some(32));
     }
 
-    /// The inverse of `mix`.
+    /// Inverts `mix`.
     fn unmix(value: u64) -> u64 {
         let undo = |value: u64, by: u32| {
             let mut all = value;
@@ -382,7 +385,7 @@ mod tests {
         undo(value, 30)
     }
 
-    /// The inverse of an odd number modulo 2⁶⁴ (Newton).
+    /// Returns the inverse of an odd number modulo 2⁶⁴, by Newton's method.
     fn inverse_of(odd: u64) -> u64 {
         (0..6).fold(odd, |inverse, _| {
             inverse.wrapping_mul(2u64.wrapping_sub(odd.wrapping_mul(inverse)))
@@ -416,7 +419,7 @@ mod tests {
             decoder.extend(&nonsense, &[Symbol::default(); 64]);
             assert!(decoder.differences().is_none());
         }
-        // One and the same subject with one and the same sign in every symbol never comes out twice.
+        // Forged symbols that all contain the same subject must not decode either.
         let mut liar = Symbol::default();
         liar.add(5, 7, check(5).wrapping_mul(7));
         let mut decoder = Decoder::default();

@@ -12,36 +12,39 @@ use crate::replica::range::Range;
 pub struct Terms {
     /// Narrows the replica's scope for this session.
     pub scope: Range,
-    /// Hides other authors from the peer.
+    /// Hides all but one author from the peer.
     pub filter: Option<Filter>,
     /// Announces that this side is a gateway.
     pub is_gateway: bool,
-    /// Announces alert sync even in an unscoped opening, at the cost of one message. An initiator
-    /// needs this to learn its peer's capabilities.
+    /// Announces support for alert sync (the separate comparison of live freezes and proofs) even
+    /// in an unscoped opening, at the cost of one message. An initiator needs this to learn its
+    /// peer's capabilities.
     pub announces: bool,
-    /// Whether a peer of an earlier release has been sent the current alerts on this link. Its head
-    /// may differ for good, and is then not compared again.
+    /// Whether a peer of an earlier release has been sent the current alerts on this link. If so,
+    /// its head digest, which may never match, is not reconciled again.
     pub has_sent_alerts: bool,
-    /// Uses only the protocol of releases without alert sync. For tests of mixed releases.
+    /// Emulates a release without alert sync, for compatibility tests.
     pub is_earlier_release: bool,
-    /// The hint that this side's opening carries. None if it takes no part in villages.
+    /// The village hint to send in the opening, or `None` to opt out of villages (named groups of
+    /// nodes that replicate each other's records).
     pub village: Option<VillageHint>,
-    /// Reconciles only members and live alerts, as both sides must within a named village.
+    /// Reconciles only village members and live alerts. Both sides must set it within a named
+    /// village.
     pub members_only: bool,
 }
 
-/// Whether the sender of an opening belongs to a village. It does not reveal which.
+/// Whether the sender of an opening belongs to a village, without revealing which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum VillageHint {
-    /// The sender knows villages, and has none.
+    /// The sender supports villages, but belongs to none.
     Unassigned,
-    /// The sender belongs to one.
+    /// The sender belongs to a named village.
     Named,
 }
 
 impl VillageHint {
-    /// Reads the hint in a session's first message. None if the sender gives none.
+    /// Extracts the hint from a session's opening message, if it has one.
     pub fn of(opening: &[u8]) -> Option<Self> {
         let Ok(Message::OpenMore(flags, _)) = Message::decode(opening) else { return None };
         let hint = if flags & FLAG_NAMED == 0 { Self::Unassigned } else { Self::Named };
@@ -49,21 +52,21 @@ impl VillageHint {
     }
 }
 
-/// Limits the core that a peer sees to one author. The peer may still deliver anybody's items. The
-/// driver must also filter the items that it sends.
+/// Restricts the state that a session reveals to its peer to one author. The peer may still deliver
+/// any author's items. The caller must also filter the items that it sends.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Filter {
-    /// The range around the key that the peer has proved.
+    /// The position of the key whose ownership the peer has proved.
     pub(super) shown: Range,
-    /// Whether a responder exempts an unscoped peer of an earlier release.
+    /// Whether a responder skips the filter for an unscoped peer without alert sync.
     pub exempts_earlier: bool,
-    /// Whether a responder exempts an unscoped peer that has alert sync.
+    /// Whether a responder skips the filter for an unscoped peer with alert sync.
     pub exempts_current: bool,
 }
 
 impl Filter {
-    /// Shows only `author`, or nobody.
+    /// Creates a filter that reveals only `author`, or no author if it is `None`.
     pub fn new(replica: &Replica, author: Option<&AuthorId>) -> Self {
         Self { shown: replica.range_of(author), exempts_earlier: false, exempts_current: false }
     }
@@ -73,30 +76,31 @@ impl Filter {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PeerTraits {
-    /// It has alert sync, and so knows the device messages that came with it. Between unscoped
+    /// The peer supports alert sync, and the device messages introduced with it. Between unscoped
     /// devices, only the responder learns this.
     pub is_current: bool,
-    /// It announced a scope.
+    /// The peer reconciles only a range of authors.
     pub is_scoped: bool,
-    /// It is a gateway.
+    /// The peer is a bank's gateway.
     pub is_gateway: bool,
-    /// It is a gateway that filters the records it sends to this side.
+    /// The peer is a gateway that filters the records it sends to this side.
     pub filters: bool,
 }
 
-/// How freezes and proofs are compared.
+/// The method by which a session compares freezes and double-spend proofs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HeadMode {
-    /// Head symbols over all evidence.
+    /// Head symbols cover the banks and all freezes and proofs.
     Evidence,
-    /// Head symbols over live evidence, for an earlier release that sees part of the core.
+    /// Head symbols cover the banks and live alerts. Used for a scoped or filtered peer of an
+    /// earlier release.
     Live,
-    /// Head symbols over the banks, and range sums over alerts.
+    /// Head symbols cover only the banks, and alerts are compared by range sums.
     Alerts,
 }
 
 impl Session {
-    /// The peer's capabilities, once its first turn has ended.
+    /// Returns the peer's capabilities, once its first turn has ended.
     pub fn peer(&self) -> Option<PeerTraits> {
         let is_known = match self.stage {
             Stage::Waiting | Stage::Opened { .. } => false,
@@ -111,23 +115,26 @@ impl Session {
         })
     }
 
-    /// Whether the peer filters this side. It announces this before its first turn ends.
+    /// Returns whether the peer filters the records that it sends. The peer announces this before
+    /// its first turn ends.
     pub fn is_filtered(&self) -> bool {
         self.peer_has(FLAG_FILTERS)
     }
 
-    /// Whether the head did not decode, so that a peer of an earlier release could not tell this
-    /// side which freezes it lacks.
+    /// Returns whether this side may lack freezes, because the head symbols did not decode and the
+    /// session could not use alert sync.
     pub fn has_missed_alerts(&self) -> bool {
         self.is_head_abandoned && self.head_mode() == HeadMode::Evidence
     }
 
-    /// Whether too many authors were pending at once, so that some are left for another session.
+    /// Returns whether the work queue overflowed, so that some authors are left for another
+    /// session.
     pub fn has_deferred_authors(&self) -> bool {
         self.has_deferred_authors
     }
 
-    /// Whether a session that ended in sync has also shown that this side lacks no alert.
+    /// Returns whether a session that ended in sync has also shown that this side has all of the
+    /// peer's live freezes and proofs.
     pub fn has_all_alerts(&self, replica: &Replica) -> bool {
         self.head_mode() == HeadMode::Alerts
             || self.whole(replica) == Some(Range::ALL)
@@ -138,7 +145,8 @@ impl Session {
         self.peer_flags & FLAG_ALERTS != 0 && self.peer_flags & flag != 0
     }
 
-    /// Takes the peer's flags. A device scopes itself for a gateway that filters it.
+    /// Records the peer's flags. If the peer filters, a responder narrows its scope to its own
+    /// author.
     pub(super) fn take_flags(&mut self, flags: u8, replica: &Replica) {
         if self.terms.is_earlier_release {
             return;
@@ -149,7 +157,7 @@ impl Session {
         }
     }
 
-    /// The flags that describe this side.
+    /// Returns the capability flags that this side announces.
     pub(super) fn flags(&self) -> u8 {
         let gateway = if self.terms.is_gateway { FLAG_GATEWAY } else { 0 };
         let filters = if self.filter().is_some() { FLAG_FILTERS } else { 0 };
@@ -161,7 +169,7 @@ impl Session {
         if self.terms.is_earlier_release { 0 } else { FLAG_ALERTS | gateway | filters | village }
     }
 
-    /// The filter, unless the peer is exempt from it.
+    /// Returns the active filter, unless the peer is exempt from it.
     pub(super) fn filter(&self) -> Option<Filter> {
         self.terms.filter.filter(|filter| {
             let exempts = match self.peer_has(FLAG_ALERTS) {
@@ -172,15 +180,15 @@ impl Session {
         })
     }
 
-    /// The scope that this side announces. A filter is announced only to a current peer: an earlier
-    /// release would stop delivering its backlog.
+    /// Returns the scope that this side announces. A filter narrows it only for a peer with alert
+    /// sync, because an earlier release would stop delivering its backlog.
     pub(super) fn scope(&self, replica: &Replica) -> Range {
         let announced = self.filter().filter(|_| !self.initiator && self.peer_has(FLAG_ALERTS));
         let narrowed = announced.map_or(self.terms.scope, |filter| filter.shown);
         replica.scope().and(&narrowed).unwrap_or(narrowed)
     }
 
-    /// The position, author and element of each author in `range` that the peer may see.
+    /// Returns the position, id and digest element of each author in `range` that the peer may see.
     pub(super) fn shown_in<'a>(
         &self,
         replica: &'a Replica,

@@ -12,16 +12,16 @@ use crate::codec::DecodeError;
 use crate::record::entry::Class;
 use alloc::vec::Vec;
 
-/// What one side holds of an author.
+/// A have-vector: one peer's inventory of one author.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Vector {
     /// The author's tag in this session.
     pub(super) author: u64,
-    /// What is held; none of an author that is not known.
+    /// The inventory, or `None` if the author is unknown.
     pub(super) held: Option<AuthorInventory>,
 }
 
-/// What is held of a known author.
+/// A summary of the records and entries that a peer holds for one author.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AuthorInventory {
     pub(super) serials: Serials,
@@ -34,56 +34,56 @@ pub(super) struct AuthorInventory {
     pub(super) documents: Option<Run>,
 }
 
-/// The serials of the grants held: the enrolment grant, and of the others those within 64 of the
-/// highest.
+/// The serials of the grants held: the enrolment grant, and those within 64 of the highest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Serials {
     pub(super) enrolled: bool,
-    /// The highest serial of the others.
+    /// The highest serial of a spending grant.
     pub(super) top: u16,
-    /// Bit n: serial `top` − n.
+    /// Bit n is set if serial `top` − n is held.
     pub(super) bitmap: u64,
-    /// A short tag over the ids of all grants.
+    /// A 16-bit hash of all the grants' ids.
     pub(super) tag: u16,
 }
 
-/// The core entries of one class: all lie within 64 sequence numbers.
+/// The sequence numbers held of one log, as a bitmap. Core entries span at most 64 numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Run {
-    /// The first sequence number.
+    /// The lowest sequence number held.
     pub(super) base: u32,
-    /// Bit n: `base` + n is held; bit 0 is set.
+    /// Bit n is set if `base` + n is held. Bit 0 is always set.
     pub(super) bitmap: u64,
-    /// The tag of the highest entry of every run of set bits, ascending.
+    /// The tag of the last entry in each stretch of consecutive set bits, in ascending order.
     pub(super) tags: Vec<u32>,
 }
 
-/// What a vector shows that the side which got it lacks.
+/// A request for the items in a received have-vector that are missing locally.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Want {
-    /// Which of the vectors of the turn that this answers, from 0.
+    /// Index of that vector within the peer's last turn.
     pub(super) index: u16,
     pub(super) checkpoint: bool,
     pub(super) freeze: bool,
     pub(super) proof: bool,
     pub(super) enrolment: bool,
-    /// All grants.
+    /// Requests all grants.
     pub(super) grants: bool,
-    /// Grants, as bits of the vector's serials.
+    /// Requested grants, as bits of the vector's serial bitmap.
     pub(super) serials: u64,
-    /// Entries, as bits of the vector's runs.
+    /// Requested entries, as bits of the vector's run bitmaps.
     pub(super) money: u64,
     pub(super) documents: u64,
 }
 
-/// Where runs of set bits end: the highest bits of each, ascending.
+/// Returns the index of the highest bit in each stretch of set bits, in ascending order.
 fn ends(bitmap: u64) -> impl Iterator<Item = u32> {
     let last = bitmap & !(bitmap >> 1);
     (0..64).filter(move |bit| last >> bit & 1 == 1)
 }
 
 impl Run {
-    /// The run of held sequence numbers and tags, which ascend and lie within 64 of the first.
+    /// Builds a run from ascending pairs of sequence number and tag. Numbers 64 or more above the
+    /// first are skipped. Returns `None` if the input is empty.
     pub(super) fn of(held: impl Iterator<Item = (u32, u32)>) -> Option<Self> {
         let mut run: Option<(Self, u32)> = None;
         for (sequence, tag) in held {
@@ -95,7 +95,7 @@ impl Run {
                 run.bitmap |= 1;
                 continue;
             }
-            // Of two entries at one number the first counts; the other is sent once more.
+            // Of two entries with one sequence number, list the first. The other is resent.
             if run.bitmap >> bit & 1 == 1 {
                 continue;
             }
@@ -111,24 +111,24 @@ impl Run {
         })
     }
 
-    /// Whether a sequence number is held.
+    /// Returns whether the run includes `sequence`.
     pub(super) fn holds(&self, sequence: u32) -> bool {
         let bit = sequence.checked_sub(self.base);
         bit.is_some_and(|bit| bit < 64 && self.bitmap >> bit & 1 == 1)
     }
 
-    /// The bits of the lowest and the highest entry.
+    /// Returns a mask of the lowest and highest entries.
     pub(super) fn first_and_last(&self) -> u64 {
         self.bitmap.checked_ilog2().map_or(0, |last| 1 | 1 << last)
     }
 
-    /// The sequence numbers held.
+    /// Returns the bit index and sequence number of each entry held.
     pub(super) fn sequences(&self) -> impl Iterator<Item = (u32, u32)> {
         let of = |bit| self.base.checked_add(bit).map(|sequence| (bit, sequence));
         (0..64).filter(|bit| self.bitmap >> bit & 1 == 1).filter_map(of)
     }
 
-    /// The tag at a sequence number, if a run ends there.
+    /// Returns the tag of the entry at `sequence`, if it ends a stretch of consecutive entries.
     pub(super) fn tag(&self, sequence: u32) -> Option<u32> {
         let bit = sequence.checked_sub(self.base)?;
         let at = ends(self.bitmap).position(|end| end == bit)?;
@@ -142,7 +142,7 @@ fn put_run(run: &Run, bytes: &mut Vec<u8>) {
     run.tags.iter().for_each(|tag| bytes.extend_from_slice(&tag.to_le_bytes()));
 }
 
-/// A bitmap that is not empty.
+/// Decodes a bitmap, and rejects an empty one.
 fn some_bit(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
     reader
         .bitmap()
@@ -215,7 +215,7 @@ impl Vector {
 }
 
 impl Want {
-    /// Whether nothing is wanted.
+    /// Returns whether nothing is requested.
     pub(super) fn is_empty(&self) -> bool {
         *self == Self { index: self.index, ..Self::default() }
     }
@@ -260,7 +260,6 @@ impl Want {
     }
 }
 
-/// The run of a class.
 impl AuthorInventory {
     pub(super) fn run(&self, class: Class) -> Option<&Run> {
         match class {

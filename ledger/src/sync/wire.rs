@@ -7,7 +7,7 @@ use crate::codec::DecodeError;
 use crate::replica::range::Range;
 use alloc::vec::Vec;
 
-/// What is left of a message.
+/// A cursor over the unread bytes of a message.
 pub(super) struct Reader<'a>(pub(super) &'a [u8]);
 
 impl Reader<'_> {
@@ -15,7 +15,7 @@ impl Reader<'_> {
         self.0.is_empty()
     }
 
-    /// The value read, if nothing follows it.
+    /// Returns `value`, or an error if there are trailing bytes.
     pub(super) fn end<T>(&self, value: T) -> Result<T, DecodeError> {
         if self.is_empty() { Ok(value) } else { Err(DecodeError::NotCanonical) }
     }
@@ -42,7 +42,7 @@ impl Reader<'_> {
         self.array().map(u64::from_le_bytes)
     }
 
-    /// An author tag: 5 bytes, in 1..P.
+    /// Reads an author tag: five bytes, with a value in `1..P`.
     pub(super) fn author(&mut self) -> Result<u64, DecodeError> {
         let bytes: [u8; 5] = self.array()?;
         let mut wide = [0; 8];
@@ -55,7 +55,7 @@ impl Reader<'_> {
         Symbol::from_bytes(&self.array()?).ok_or(DecodeError::NotCanonical)
     }
 
-    /// A range: its bits, and as many bytes as they need, the highest first.
+    /// Reads a range: its prefix length, then the big-endian prefix in as few bytes as it needs.
     pub(super) fn range(&mut self) -> Result<Range, DecodeError> {
         let bits = self.u8()?;
         self.range_of(bits)
@@ -69,7 +69,7 @@ impl Reader<'_> {
         Range::new(bits, u64::from_be_bytes(prefix)).ok_or(DecodeError::NotCanonical)
     }
 
-    /// Values to the end of the message.
+    /// Reads values until the end of the message.
     pub(super) fn rest<T>(
         mut self,
         mut value: impl FnMut(&mut Self) -> Result<T, DecodeError>,
@@ -82,19 +82,19 @@ impl Reader<'_> {
     }
 }
 
-/// Writes an author tag.
+/// Writes an author tag as five bytes.
 pub(super) fn put_author(author: u64, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&author.to_le_bytes()[..5]);
 }
 
-/// Writes a range.
+/// Writes a range as its prefix length and big-endian prefix.
 pub(super) fn put_range(range: &Range, bytes: &mut Vec<u8>) {
     bytes.push(range.bits());
     let prefix = range.first().to_be_bytes();
     bytes.extend_from_slice(&prefix[..usize::from(range.bits().div_ceil(8))]);
 }
 
-/// A bitmap that starts with its lowest bit, without its empty end: a length, and the bytes.
+/// Writes a bitmap as a length byte and its little-endian bytes, without trailing zero bytes.
 pub(super) fn put_bitmap(bitmap: u64, bytes: &mut Vec<u8>) {
     let length = (64 - bitmap.leading_zeros()).div_ceil(8) as usize;
     bytes.push(length as u8);
@@ -102,7 +102,7 @@ pub(super) fn put_bitmap(bitmap: u64, bytes: &mut Vec<u8>) {
 }
 
 impl Reader<'_> {
-    /// A bitmap.
+    /// Reads a length-prefixed bitmap, and rejects a trailing zero byte.
     pub(super) fn bitmap(&mut self) -> Result<u64, DecodeError> {
         let length = usize::from(self.u8()?);
         let mut wide = [0; 8];

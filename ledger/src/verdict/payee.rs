@@ -15,120 +15,122 @@ use alloc::collections::BTreeSet;
 use borsh::{BorshDeserialize, BorshSerialize};
 use thiserror::Error;
 
-/// What the payee knows of the request (or, for a refund, of the payment) that an entry names.
+/// The payee's own record of the payment request, or refunded payment, that an entry refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Expected {
-    /// An open request for this much in this currency; no amount lets the payer say.
+    /// An open payment request.
     Request {
-        /// The currency asked for.
+        /// The requested currency.
         currency: Currency,
-        /// The amount asked for.
+        /// The requested amount, or `None` if the payer chooses.
         amount: Option<Amount>,
-        /// Not accepted after, Unix seconds.
+        /// The request's expiry, in Unix seconds.
         expires: u32,
     },
-    /// For a refund: this payee's own payment, of which this much is not yet returned, to the
-    /// author of the refund.
+    /// For a refund: the original payment that this device made to the refund's author.
     Original {
-        /// The currency it was paid in.
+        /// The currency of the original payment.
         currency: Currency,
-        /// What has not been returned yet.
+        /// The amount not yet refunded.
         unreturned: Amount,
     },
-    /// Nothing is known by that name.
+    /// The payee has no matching request or payment.
     Unknown,
 }
 
-/// Everything a verdict looks at.
+/// The inputs with which [`judge`] decides on an incoming payment or refund.
 #[derive(Clone, Copy)]
 pub struct Case<'a> {
-    /// What the payee holds, the records of the offer included.
+    /// The payee's replica, with the offer's supporting records already applied.
     pub replica: &'a Replica,
-    /// Where what the replica holds is read from.
+    /// The replica's item store.
     pub shelf: &'a dyn Shelf,
-    /// The entry, opened by this payee.
+    /// The incoming entry.
     pub entry: &'a Verified<Entry>,
-    /// The plaintext of its body.
+    /// The entry's decrypted body.
     pub plaintext: &'a Plaintext,
-    /// The header before it, when the payer sent it.
+    /// The preceding header in the payer's log, if the payer sent it.
     pub previous: Option<&'a Verified<SignedHeader>>,
-    /// The payee.
+    /// The identity of this device, the payee.
     pub payee: AuthorId,
-    /// What the payee expects under the name that the plaintext gives.
+    /// The request or original payment that the body refers to.
     pub expected: Expected,
-    /// The payee's own clock, Unix seconds.
+    /// The current time by the payee's clock, in Unix seconds.
     pub now: u32,
 }
 
-/// A reason that may pass: answered without a signature, and judged anew when asked again.
+/// The reason why a payee cannot accept a payment yet. The response is unsigned and not binding,
+/// and the payment is evaluated again when it is offered again.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Error, BorshSerialize, BorshDeserialize,
 )]
 #[borsh(use_discriminant = true)]
 #[repr(u8)]
 pub enum DeferReason {
-    /// The grant is not held.
+    /// The payee has no effective grant for the entry.
     #[error(
         "the payee's device does not have the payer's grant yet: sync with the payer or the bank"
     )]
     MissingGrant = 1,
-    /// What stands before the entry is not known: its previous header, or a checkpoint that reaches
-    /// the grant.
+    /// The payer's earlier history is missing: the preceding header, or a checkpoint that reaches
+    /// the start of the grant.
     #[error(
         "the payee's device does not know the payer's earlier payments: the payer has to offer \
          this one again nearby, or the bank settles it"
     )]
     MissingPrevious = 2,
-    /// The grant starts later, by this clock.
+    /// The grant's validity has not started, by the payee's clock.
     #[error("the payer's grant is not valid yet according to the payee's device: check its clock")]
     NotYetInForce = 3,
-    /// The grant has expired, by this clock.
+    /// The grant has expired, by the payee's clock.
     #[error(
         "the payer's offline limit had expired, or the payee's clock is wrong. The bank will \
          decide this payment: do not pay again"
     )]
     Expired = 4,
-    /// Too many unsettled entries stand before it, or the bank has not seen a payment that is held.
+    /// Too many unsettled entries precede the payment, or the payee holds an earlier payment that
+    /// the bank's checkpoint does not account for.
     #[error("the payer's earlier payments have to reach the bank first")]
     TooManyUnsettled = 5,
-    /// More than the penalty for unsettled entries leaves, or what is settled and held of the limit.
+    /// The amount exceeds [`Grant::offline_cap`], or what is left of the limit after the settled
+    /// and known pending payments.
     #[error(
         "this is too much while the payer's earlier payments have not reached the bank: take less, \
          or wait until they have"
     )]
     Penalty = 6,
-    /// Beyond what relays carry of this author: it might never reach the bank.
+    /// The entry is beyond the payer's relay window, so it might never reach the bank.
     #[error("the payer has made too many offline payments and must connect to the bank first")]
     BeyondWindow = 7,
-    /// The request's time has run out.
+    /// The payment request has expired.
     #[error(
         "the request had expired, or the clock of one of the two phones is wrong. The bank \
          will decide this payment: do not pay again"
     )]
     RequestExpired = 8,
-    /// Not an entry this payee can judge: another payee, or a kind that pays nobody.
+    /// The entry pays another payee, or is of a kind that has no payee.
     #[error("not a payment to this device")]
     NotForMe = 9,
-    /// The checkpoint held has decided this sequence number.
+    /// The bank's checkpoint has already decided this sequence number.
     #[error("the bank has decided this entry already")]
     Decided = 10,
 }
 
-/// The verdict.
+/// A payee's offline decision on an incoming payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// Everything that can be checked offline holds.
+    /// All offline checks passed.
     Accept {
-        /// The highest epoch whose digest of freezes is held in full.
+        /// Highest epoch of the payer's bank for which the payee holds every freeze, or 0.
         freezes_epoch: u32,
-        /// The number of the checkpoint checked against; 0 when none.
+        /// Number of the payer's checkpoint that was checked against, or 0 if none.
         checkpoint: u32,
-        /// The grant is a bearer grant: show the verdict as unsure.
+        /// Whether the grant is a bearer grant, so the acceptance must be shown as uncertain.
         unsure: bool,
     },
-    /// Final: sign it.
+    /// A final refusal, which the payee signs in a receipt.
     Refuse(PayeeVerdict),
-    /// Not final: answer without a signature.
+    /// A temporary deferral, which the payee reports without a signature.
     NotNow(DeferReason),
 }
 
@@ -149,13 +151,13 @@ impl From<DeferReason> for Exit {
     }
 }
 
-/// Judges an entry that opened for this payee.
+/// Decides whether to accept a payment or refund that this payee has decrypted.
 pub fn judge(case: &Case<'_>) -> Judgement {
     judge_beside(case, &[])
 }
 
-/// [`judge`], by a payee that holds more of the author's entries than its replica keeps: `held` are
-/// those that pay it and have no outcome yet.
+/// Like [`judge`], but also considers `held`: the payer's undecided payments to this payee, which
+/// the replica may no longer retain.
 pub fn judge_beside(case: &Case<'_>, held: &[Claim]) -> Judgement {
     match check(case, held) {
         Ok(judgement) => judgement,
@@ -202,7 +204,7 @@ fn check_addressed(case: &Case<'_>) -> Result<(), Exit> {
     }
 }
 
-/// What the header claims that came with the entry as the one before it.
+/// Returns the claim of the preceding header that the payer sent, if it has the same author.
 fn previous(case: &Case<'_>) -> Option<Claim> {
     let header = &case.previous?.header;
     let is_of_author = header.author == case.entry.header().author;
@@ -238,8 +240,8 @@ fn check_expected(case: &Case<'_>, grant: &Grant, clock: u32) -> Result<(), Exit
             Ok(())
         }
         (Plaintext::Refund(refund), Expected::Original { currency, unreturned }) => {
-            // The original is this payee's own, so only its own bank can move money out of it;
-            // another rejects a refund that does not spend.
+            // A refund with amount 0 is funded from the original payment, which only this device's
+            // own bank can do. Any other bank rejects it.
             let moves = header.amount.is_zero() && header.author.bank == case.payee.bank;
             let stated = moves || header.amount == refund.sum;
             if grant.currency != currency || !stated || refund.sum.is_zero() {
@@ -268,7 +270,7 @@ fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Exit> {
     Ok(())
 }
 
-/// The entry stands beyond what the bank has decided, and follows it.
+/// Checks that the entry is undecided and consistent with the bank's checkpoint.
 fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Exit> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -282,16 +284,17 @@ fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Exit> {
     if header.start() < total {
         return Err(PayeeVerdict::RefusedTerms.into());
     }
-    // Something was spent under a higher serial before this entry: the serial goes back.
+    // The payer already spent under a newer grant, so this entry reverts to an older one.
     let left_behind =
         checkpoint.live.iter().any(|live| live.serial > header.serial && !live.total.is_zero());
-    // Directly after the frontier the interval starts where the bank's total ends. The frontier's
-    // header need not be at hand, but the bank has it, and with it a proof.
+    // An entry directly after the frontier must chain from it and start at the bank's total. The
+    // payee may lack the frontier's header, but the bank has it and can build the proof.
     let follows = checkpoint.frontier.filter(|it| Some(it.sequence) == preceding(header));
     let misfit = follows.is_some_and(|frontier| {
         header.position.previous() != Some(frontier.hash) || header.start() != total
     });
-    // The bank may know another entry at this number, or before it, without the one before that.
+    // The bank may have decided a conflicting entry beyond the frontier, at this position or just
+    // before it.
     let other = checkpoint.contradicts(&case.entry.claim())
         || previous(case).is_some_and(|it| checkpoint.contradicts(&it));
     if left_behind || misfit || other {
@@ -300,7 +303,7 @@ fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Exit> {
     Ok(())
 }
 
-/// The sequence number directly before an entry's.
+/// Returns the sequence number before the header's, if any.
 fn preceding(header: &Header) -> Option<u32> {
     header.sequence().checked_sub(1)
 }
@@ -318,10 +321,12 @@ fn policy_allows(grant: &Grant, plaintext: &Plaintext) -> bool {
     payees && categories
 }
 
-/// The entry must be seen to follow something: nothing, the frontier, or the header directly before
-/// it; one further back may hide what stands between. The frontier alone does only if its checkpoint
-/// would say that it has ended the grant; otherwise its header does. And under a grant that begins
-/// later than the log, what is before it must be decided.
+/// Checks that the entry is the first in its log, or that its direct predecessor is known. An older
+/// header could hide entries in between.
+///
+/// The checkpoint's frontier suffices only if the checkpoint is complete, since an incomplete one
+/// does not show whether the frontier closed the grant. All entries before the grant's first
+/// sequence number must also be decided.
 fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(), Exit> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -348,8 +353,8 @@ fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(),
     Err(DeferReason::MissingPrevious.into())
 }
 
-/// Whatever else is held of this author under grants in force, the bank has decided or leaves open;
-/// and what is open of this grant fits into its limit, beside what is settled and this entry.
+/// Checks the payer's other known entries under unexpired grants. None may conflict with the
+/// checkpoint, and this grant's pending, settled and new spending must fit within its limit.
 fn check_held(case: &Case<'_>, author: &Author, held: &[Claim], clock: u32) -> Result<(), Exit> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -376,17 +381,17 @@ fn check_held(case: &Case<'_>, author: &Author, held: &[Claim], clock: u32) -> R
     if promised > limit { Err(DeferReason::Penalty.into()) } else { Ok(()) }
 }
 
-/// What a checkpoint says of an entry that is held.
+/// A known entry's status according to the payer's checkpoint.
 enum CheckpointStatus {
     Decided,
     Open,
-    /// The bank has not seen it, and decided something else in its place.
+    /// The bank has not seen the entry, and has decided a conflicting one.
     Other,
 }
 
 fn word(checkpoint: &Checkpoint, claim: &Claim) -> CheckpointStatus {
     let is_decided = claim.sequence() < checkpoint.undecided_from();
-    // Old ones that move nothing are not named.
+    // Checkpoints omit old entries that spend nothing.
     let is_silent = is_decided && claim.start == claim.spent_total;
     if checkpoint.outcome(claim.sequence(), &claim.id).is_some() {
         CheckpointStatus::Decided

@@ -16,51 +16,53 @@ use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use thiserror::Error;
 
-/// Why a payment would not be accepted, found before anything is signed.
+/// The reason why payees would not accept a payment, detected before it is signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
 pub enum SpendError {
-    /// The bank has granted nothing that is in force.
+    /// The payer has no usable spending grant.
     #[error("you have no offline limit: connect to your bank to get one")]
     NoGrant,
-    /// Less is left of the grant.
+    /// The amount exceeds the grant's remaining limit.
     #[error("only {left} minor units are left of your limit")]
     Limit {
-        /// What is left.
+        /// The unspent part of the limit.
         left: Amount,
     },
-    /// The grant caps one payment lower.
+    /// The amount exceeds the grant's per-payment cap.
     #[error("one payment can be at most {cap} minor units now")]
     Cap {
-        /// The cap.
+        /// The maximum amount of one payment.
         cap: Amount,
     },
-    /// Payees would refuse it until earlier payments settle.
+    /// The amount exceeds the reduced cap that applies while earlier payments are unsettled.
     #[error(
         "{unsettled} payments have not reached your bank yet: until they do, one payment can be at \
          most {cap} minor units"
     )]
     Unsettled {
-        /// How many stand before it.
+        /// Number of unsettled entries before the payment.
         unsettled: u32,
-        /// What payees accept now.
+        /// The largest amount that payees currently accept.
         cap: Amount,
     },
-    /// Payees would refuse any until earlier payments settle.
+    /// Payees would refuse any amount until earlier payments settle.
     #[error("{unsettled} payments have not reached your bank yet: until they do, you cannot pay")]
     TooManyUnsettled {
-        /// How many stand before it.
+        /// Number of unsettled entries before the payment.
         unsettled: u32,
     },
-    /// The bank has frozen this key, or a proof bars it.
+    /// The key is frozen, is a proven double spender, or has signed entries that this log lacks.
     #[error("this device is blocked from making payments: contact your bank")]
     Barred,
 }
 
-/// The grant under which `log` may promise `amount` now, the way every honest payee will see it: the oldest
-/// that has so much, because the first entry under a newer one ends it.
+/// Selects the grant from which to pay `amount` at time `now`, by the rules that payees apply.
+///
+/// It picks the oldest grant that suffices, because the first entry under a newer grant ends the
+/// older ones.
 ///
 /// # Errors
-/// Why no payee would accept, by the grant that lets promise most.
+/// Returns a [`SpendError`] if no grant suffices. It describes the grant with the most left.
 pub fn grant_for<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -85,10 +87,11 @@ pub fn grant_for<'a>(
     Err(refused)
 }
 
-/// Whether `log` may promise `amount` under this grant, which is in use.
+/// Checks whether payees would accept `amount` as the next payment under `grant`, which must be one
+/// of [`grants_in_use`].
 ///
 /// # Errors
-/// Why no payee would accept.
+/// Returns the [`SpendError`] for the first limit that the payment would violate.
 pub fn may_promise(
     replica: &Replica,
     shelf: &dyn Shelf,
@@ -121,8 +124,9 @@ pub fn may_promise(
     Ok(())
 }
 
-/// Whether bank or mesh hold entries of this key that the log does not: another device signs with
-/// it, or this one was restored. What follows from such a log contradicts them (invariant I7).
+/// Returns whether the replica or checkpoint shows entries under this key that the local log lacks,
+/// because the key was copied or the device restored. Signing would then be a double spend
+/// (invariant I7).
 fn is_behind(replica: &Replica, author: &Author, log: &Log, serial: Serial) -> bool {
     let next = log.next_sequence().unwrap_or(u32::MAX);
     let draft = log.draft(Kind::PAYMENT, serial, Amount::ZERO, 0);
@@ -144,7 +148,7 @@ fn is_behind(replica: &Replica, author: &Author, log: &Log, serial: Serial) -> b
     contradicted || decided
 }
 
-/// The newest of [`grants_in_use`].
+/// Returns the newest of [`grants_in_use`].
 pub fn current_grant<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -154,8 +158,10 @@ pub fn current_grant<'a>(
     grants_in_use(replica, shelf, log, now).pop()
 }
 
-/// The newest grant in force that the log has not ended and that payees accept, because a checkpoint held reaches
-/// it; before it, where it is half of a standing limit, the older ones: there may be more left of them.
+/// Returns the [`open_grants`] that may be spent from at time `now`, oldest first.
+///
+/// This is the newest currently valid grant. If that is an [auto-renewing half](Grant::is_half),
+/// older valid non-bearer grants are included too, since they may have more left.
 pub fn grants_in_use<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -171,8 +177,8 @@ pub fn grants_in_use<'a>(
     grants
 }
 
-/// The grants, in force or not, under which the log may go on, and that a checkpoint held reaches; the oldest
-/// first.
+/// Returns the spending grants under which the log can continue, oldest first, ignoring their
+/// validity periods. All entries before a grant's first sequence number must be decided.
 pub fn open_grants<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -197,13 +203,13 @@ pub fn open_grants<'a>(
     grants.collect()
 }
 
-/// What is left to promise under a grant.
+/// Returns the unspent part of a grant's limit.
 pub fn left(log: &Log, grant: &Grant) -> Amount {
     grant.limit.sub(log.spent_total(grant.serial)).unwrap_or(Amount::ZERO)
 }
 
-/// What a verified receipt says about this author's entry, if it is about that entry and signed by
-/// its payee.
+/// Decrypts a receipt with an entry's content `key`. Returns `None` unless `payee` signed it and it
+/// refers to `entry`.
 pub fn read_receipt(
     replica: &Replica,
     receipt: &Verified<Signed<Receipt>>,
@@ -218,7 +224,7 @@ pub fn read_receipt(
     (statement.entry == *entry).then_some(statement)
 }
 
-/// Whether a payee's verdict is an acceptance.
+/// Returns whether the payee accepted the payment.
 pub fn is_accepted(statement: &Statement) -> bool {
     statement.verdict == PayeeVerdict::Accepted
 }

@@ -1,4 +1,4 @@
-//! What somebody hostile signs, replays, withholds or floods, through the public interface.
+//! Tests of a replica against forged, replayed, withheld and flooded records.
 
 use crate::world::{
     self, A, B, EPOCH, Node, START, Writer, amount, author, author_key, bulletin_with, certificate,
@@ -19,19 +19,19 @@ use hundi_ledger::record::proof::Proof;
 use hundi_ledger::replica::{Change, Key, Replica, Status};
 use hundi_ledger::trust::{VerifiedItem, VerifyError};
 
-/// A node that knows the first bank and both grants of author 1.
+/// Returns a node that holds bank A's certificate and author 1's enrolment and spending grants.
 fn node() -> Node {
     let one = author(A, 1);
     Node::with(&[certificate(A, 1, &[]), grant(one, 0), grant(one, 1)])
 }
 
-/// Of two items, the one whose id is lower first.
+/// Sorts two encoded items by ascending id.
 fn by_id(a: Vec<u8>, b: Vec<u8>) -> [Vec<u8>; 2] {
     let of = |bytes: &[u8]| Item::decode(&id(), bytes).unwrap().id();
     if of(&a) < of(&b) { [a, b] } else { [b, a] }
 }
 
-/// Both nodes hold the same core after they have told each other everything twice.
+/// Merges the nodes into each other twice and asserts that their digests are equal.
 fn converge(a: &mut Node, b: &mut Node) {
     for _ in 0..2 {
         a.merge(b);
@@ -58,7 +58,7 @@ fn nothing_is_replayed_on_another_network() {
     let mut there = Replica::new(elsewhere.clone());
     let own = Item::decode(&elsewhere.id(), &items[0]).unwrap();
     assert!(matches!(there.trust().verify(own), Err(VerifyError::Signature(_))));
-    // Even where bank and certificate are the same in both networks, no signature holds.
+    // Give the other network an equivalent certificate: the replayed signatures must still fail.
     let record = match Item::decode(&id(), &items[0]).unwrap() {
         Item::Certificate(record) => (*record).clone(),
         _ => unreachable!(),
@@ -67,7 +67,8 @@ fn nothing_is_replayed_on_another_network() {
         hundi_ledger::record::sign(&elsewhere.id(), record, &world::root(A)).unwrap();
     let _ = there.apply(VerifiedItem::Certificate(there_signed), &world::MemoryShelf::default());
     for bytes in &items {
-        // In another network the headers of a proof have other hashes, and perhaps another order.
+        // Header hashes depend on the network, so a proof (tag 6) may fail to decode because its
+        // headers are out of order.
         let Ok(item) = Item::decode(&elsewhere.id(), bytes) else {
             assert_eq!(bytes[0], 6);
             continue;
@@ -82,14 +83,14 @@ fn nothing_is_replayed_as_another_kind_bank_author_or_grant() {
     let mut payer = Writer::new(A, 1);
     let entry = payer.pay(10);
     let trust = node().replica.trust().clone();
-    // Any byte of what is signed names something: no other value verifies.
+    // Flipping a bit in any byte of the entry must make verification fail.
     for at in 1..entry.bytes.len() {
         let mut forged = entry.bytes.clone();
         forged[at] ^= 1;
         let verified = Item::decode(&id(), &forged).map(|item| trust.verify(item).is_ok());
         assert_ne!(verified, Ok(true), "byte {at}");
     }
-    // A signature of one record kind under the tag of another.
+    // A signed grant must not verify under the item tag of another record kind.
     let grant = grant(payer.id, 1);
     for tag in 1..=8u8 {
         let mut other = grant.clone();
@@ -104,7 +105,7 @@ fn a_bank_cannot_sign_for_anothers_author() {
     let mut node = node();
     node.take(&certificate(B, 1, &[])).unwrap();
     let victim = author(A, 1);
-    // Signed with the other bank's key, naming the victim as it is.
+    // Records about bank A's author, signed with bank B's key.
     let key = online(B, 1);
     let forged = [
         signed(world::grant_record(victim, 2), &key, Item::Grant),
@@ -122,7 +123,7 @@ fn a_bank_cannot_sign_for_anothers_author() {
     for item in &forged {
         assert_eq!(node.take(item), None, "does not verify");
     }
-    // Naming (B, key) it may sign; that says nothing about (A, key).
+    // Bank B may sign for the same key enrolled at B. That does not affect the author at bank A.
     let other = author(B, 1);
     assert_eq!(node.take(&grant(other, 0)), Some(Status::Stored));
     assert_eq!(node.take(&freeze_with(other, |_| {})), Some(Status::Stored));
@@ -151,7 +152,7 @@ fn a_misfit_is_proven_once_the_withheld_middle_arrives() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let (first, middle) = (payer.pay(10), payer.pay(20));
-    // Claims to follow the middle, and starts elsewhere.
+    // This entry links to `middle`, but its spending total does not continue from it.
     let misfit =
         payer.sign(Header { spent_total: amount(45), ..payer.next(Kind::PAYMENT, 1, 5) }, b"");
     assert_eq!(node.take(&first.bytes), Some(Status::Stored));
@@ -206,7 +207,7 @@ fn a_certified_flooder_stops_at_its_window() {
     assert!(documents.count() <= CARRY_WINDOW as usize);
 }
 
-/// The author has a long history; the relay holds its newest grant and not its checkpoint.
+/// The author has a long history, but the relay holds only its newest grant and no checkpoint.
 #[test]
 fn a_flooder_stops_where_only_the_grant_is_held() {
     let mut node = node();
@@ -215,7 +216,7 @@ fn a_flooder_stops_where_only_the_grant_is_held() {
         (grant.first_sequence, grant.carry_to) = (10_000, 10_063);
     });
     node.take(&newest).unwrap();
-    // Every second number, so that no two are neighbours that do not fit.
+    // Use every second sequence number, because adjacent entries would contradict each other.
     let stored = (0..5_000)
         .map(|at| payer.sign(payer.at(at * 2, 0, 0, 0).into_refund(), b""))
         .filter(|one| node.take(&one.bytes).unwrap().is_new())
@@ -246,7 +247,7 @@ fn the_uncertified_are_not_stored() {
     assert!(node.author(&stranger.id).is_none());
 }
 
-/// Invariant I8: two headers and a bounded cache.
+/// Invariant I8: any number of contradicting entries costs only one proof and a bounded cache.
 #[test]
 #[ignore = "long: a hundred thousand signatures"]
 fn a_hundred_thousand_contradicting_entries() {
@@ -330,8 +331,9 @@ fn two_records_of_one_version_are_a_fault() {
     }
 }
 
-/// An entry that one checkpoint disputed waits in the cache; when another takes that one's place
-/// and admits the entry, it is in the core again, as at a node that never saw the first.
+/// An entry that conflicts with a checkpoint is moved to the cache. If a superseding checkpoint
+/// admits the entry, it returns to the replicated core set, as on a node that never saw the first
+/// checkpoint.
 #[test]
 fn what_a_better_record_admits_leaves_the_cache() {
     let mut payer = Writer::new(A, 1);
@@ -363,8 +365,8 @@ fn what_a_better_record_admits_leaves_the_cache() {
     panic!("no salt gave the order");
 }
 
-/// Whoever was paid at a place that the bank decided otherwise may never meet a gateway: relays
-/// carry it there, however far beyond its frontier the bank has the author carried.
+/// The payee of an entry that conflicts with a settled one may never reach a gateway. Relays must
+/// therefore cache the entry, even when the checkpoint's carry window has moved past it.
 #[test]
 fn what_contradicts_a_decided_entry_is_carried_in_the_cache() {
     let mut payer = Writer::new(A, 1);
@@ -395,7 +397,7 @@ fn what_contradicts_a_decided_entry_is_carried_in_the_cache() {
     }
 }
 
-/// Invariant I8: a copied key may contradict everything that was decided.
+/// Invariant I8: the cache stays bounded even if a cloned key contradicts every settled entry.
 #[test]
 fn what_contradicts_decided_entries_is_bounded() {
     let mut payer = Writer::new(A, 1);
@@ -411,7 +413,8 @@ fn what_contradicts_decided_entries_is_bounded() {
     let mut node = node();
     node.take(&checkpoint).unwrap();
     for time in 0..40 {
-        // Each fits the one before it: they contradict what was decided, and not each other.
+        // The clone's entries form a valid chain: they contradict the checkpoint, but not each
+        // other.
         let status = node.take(&copy.pay(2).bytes);
         assert_eq!(status == Some(Status::Cached), time < CACHE_ENTRIES_PER_AUTHOR_MAX);
     }
@@ -422,8 +425,8 @@ fn what_contradicts_decided_entries_is_bounded() {
     );
 }
 
-/// What was promised before a contradiction is paid in full and finds a place. A cheat that contradicts
-/// itself far above what its bank has decided gets no more places by it.
+/// Undecided payments that precede a contradiction are paid in full, so they get extra cache slots.
+/// Entries that the bank has already decided get none, however late the contradiction.
 #[test]
 fn a_contradiction_far_above_makes_no_room_for_what_contradicts_decided_entries() {
     let payer = Writer::new(A, 1);
@@ -462,7 +465,7 @@ fn an_entry_out_of_the_core_still_contradicts_one_in_it() {
     let applied = decided.apply(&settled.bytes).unwrap();
     assert_eq!(applied.proven, Some(payer.id), "named by the checkpoint, and contradicted");
 
-    // Beyond the window, and against the grant.
+    // The first header is beyond the carry window; the second exceeds the grant's limit.
     for header in [payer.at(41, 1, 5, 3), payer.at(7, 1, 5, 1_000)] {
         let mut node = node();
         node.take(&settled.bytes).unwrap();
@@ -472,8 +475,8 @@ fn an_entry_out_of_the_core_still_contradicts_one_in_it() {
     }
 }
 
-/// Two certificates with one number, a fault of the root: what the displaced key signed is held by
-/// nobody, so that those who saw it and those who did not agree.
+/// A faulty root key signs two certificates with the same number. Records signed under the losing
+/// certificate must be dropped, so that nodes converge whether or not they saw it.
 #[test]
 fn a_displaced_certificate_takes_its_records_along() {
     let one = author(A, 1);

@@ -1,4 +1,5 @@
-//! What the cache keeps and hands on, whoever tries to fill it, and what counts as offered on a link.
+//! Tests of the best-effort cache: which items it retains under flooding, and how sync sessions
+//! offer them to a peer.
 
 use crate::contacts::{ContactOutcome, configs, contact};
 use crate::world::{A, Node, Writer, certificate, grant, id, receipt};
@@ -12,12 +13,13 @@ use hundi_ledger::replica::Status;
 use hundi_ledger::sync::{CACHE_OFFERED_MAX, CACHE_OFFERS_MAX, Config, TAG_ITEM};
 use std::collections::BTreeSet;
 
-/// A node that knows a payer and its grants.
+/// Returns a node that holds bank A's certificate and the payer's grants.
 fn node(payer: &Writer) -> Node {
     Node::with(&[certificate(A, 1, &[]), grant(payer.id, 0), grant(payer.id, 1)])
 }
 
-/// Payments, and what a thief signs in their place from the next number on: entries that spend nothing.
+/// Returns a payer, its `payments` honest payments, and `forks` conflicting zero-amount entries
+/// that a key thief signs at the next sequence number.
 fn forked(payments: u32, forks: u32) -> (Writer, Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let mut payer = Writer::new(A, 1);
     let honest = (0..payments).map(|_| payer.pay(5).bytes).collect();
@@ -48,7 +50,7 @@ fn what_was_promised_before_the_contradiction_finds_a_place() {
             assert!(honest.iter().all(|item| held.contains(item)), "{payments}, {forks_first}");
             assert_eq!(held.len(), payments as usize + CACHE_ENTRIES_PER_AUTHOR_MAX);
             assert_eq!(node.shelf.0.len(), held.len() + 4, "and what let go of is deleted");
-            // Read anew from what is stored, it holds the same.
+            // The cache must be unchanged after the author is evicted and reloaded from storage.
             node.replica.evict(0);
             let known = node.author(&payer.id).unwrap();
             assert_eq!(known.cached().count(), held.len());
@@ -56,8 +58,8 @@ fn what_was_promised_before_the_contradiction_finds_a_place() {
     }
 }
 
-/// Where a thief forks at the first number, nothing lies before the contradiction: payments stay all the
-/// same before what cost nothing.
+/// The contradiction is at sequence 0, so no payment precedes it. The cache must still prefer
+/// payments to zero-amount entries.
 #[test]
 fn payments_stay_before_entries_that_spend_nothing() {
     let payer = Writer::new(A, 1);
@@ -73,7 +75,8 @@ fn payments_stay_before_entries_that_spend_nothing() {
     assert!(honest.iter().all(|item| held.contains(item)));
 }
 
-/// Contacts on one link until nothing new is offered, at most `most`.
+/// Runs sync sessions on one link until the second node has all of the first node's cached items.
+/// Returns the number of sessions, and panics if `most` are not enough.
 fn contacts_on_one_link(
     nodes: &mut [Node; 2],
     most: usize,
@@ -101,7 +104,8 @@ fn open_handed() -> Config {
     configs().into_iter().next().unwrap()
 }
 
-/// A peer of an earlier release verifies three entries of a proven author in a session, whatever they are.
+/// A peer running an earlier release verifies only three entries per session from a proven double
+/// spender. The entries that it skips must be offered again.
 #[test]
 fn what_a_peer_does_not_look_at_is_offered_again() {
     let (payer, honest, forks) = forked(20, 20);
@@ -127,15 +131,16 @@ fn what_a_peer_does_not_look_at_is_offered_again() {
         }
     });
     assert!(contacts >= least, "{contacts}");
-    // One that verifies whatever contradicts nothing has all that counts at once.
+    // A current peer verifies all non-contradicting entries, so it gets every payment in one
+    // session.
     let mut nodes = [nodes[0].clone(), node(&payer)];
     contact(&mut nodes, 8, configs(), |_, _, _| true);
     let held = cached(&nodes[1]);
     assert!(honest.iter().all(|item| held.contains(item)));
 }
 
-/// The entries that show a contradiction are among those at which the other side looks: what it has passed
-/// over for them is offered again.
+/// The contradicting entries use up the peer's per-session verification budget. Entries that it
+/// skips as a result must be offered again.
 #[test]
 fn what_goes_with_a_contradiction_is_brought_all_the_same() {
     for heights in [[8, 8], [12, 4], [3, 9]] {
@@ -153,7 +158,8 @@ fn what_goes_with_a_contradiction_is_brought_all_the_same() {
     }
 }
 
-/// Signers, each with so many receipts.
+/// Returns two nodes that hold grants for `signers` authors. The first node also holds `receipts`
+/// receipts from each author.
 fn stalls(signers: u32, receipts: usize) -> [Node; 2] {
     let writers: Vec<Writer> = (0..signers).map(|number| Writer::new(A, number)).collect();
     let grants = writers.iter().map(|writer| grant(writer.id, 0));
@@ -174,7 +180,7 @@ fn what_a_budget_leaves_out_is_offered_again() {
     assert_eq!(contacts_on_one_link(&mut nodes, 20, few, |_, _| {}), 60usize.div_ceil(7));
 }
 
-/// A relay on a roof that holds more than one link remembers.
+/// A long-lived relay caches more items than a link can track as already offered.
 #[test]
 fn more_than_a_link_remembers_is_offered_in_turn() {
     let signers = CACHE_OFFERED_MAX / CACHE_RECEIPTS_PER_SIGNER_MAX + 6;
@@ -185,7 +191,7 @@ fn more_than_a_link_remembers_is_offered_in_turn() {
     assert!(contacts <= held.div_ceil(CACHE_OFFERS_MAX) + 1, "{contacts} for {held}");
 }
 
-/// Who has filled a cache does not stand before all others when a contact is short.
+/// In a short session, one signer with many cached receipts must not starve the other signers.
 #[test]
 fn some_of_every_signer_go_first() {
     let mut nodes = stalls(8, 100);

@@ -1,5 +1,5 @@
-//! Sessions at their limits: short contacts, large and hostile differences, what a session holds in
-//! memory, and what happens to the set while it runs.
+//! Tests of sync sessions at their limits: short connections, large differences, hostile messages,
+//! memory use, and replica changes during a session.
 
 use crate::world::{
     A, Node, SeededRng, Writer, author, certificate, checkpoint_at, grant, id, receipt,
@@ -19,19 +19,19 @@ const TAG_RANGES: u8 = 11;
 const MORE: [u8; 2] = [TAG_TURN, 0];
 const SYMBOL_BYTES: usize = 12;
 
-/// What became of a contact.
+/// Results and statistics of one simulated sync session.
 #[derive(Default)]
 pub(crate) struct ContactOutcome {
     pub(crate) done: [Option<bool>; 2],
     errors: Vec<SyncError>,
-    /// Messages by tag.
+    /// Number of messages per message tag.
     tags: BTreeMap<u8, usize>,
     turns: usize,
     metadata: usize,
     pub(crate) items: usize,
     longest: usize,
     memory: usize,
-    /// What each side counts as offered on the link.
+    /// Keys of the cached items that each side has marked as offered on the link.
     pub(crate) offered: [BTreeSet<Key>; 2],
 }
 
@@ -39,8 +39,8 @@ fn open_handed() -> Config {
     Config { others_items_max: usize::MAX, ..Config::default() }
 }
 
-/// A contact in which `between` sees every message before it arrives, may change it, the nodes, or
-/// say that the link is cut.
+/// Runs one sync session. `between` is called before each message is delivered: it may modify the
+/// message or the nodes, or return `false` to cut the link.
 pub(crate) fn contact(
     nodes: &mut [Node; 2],
     link: u8,
@@ -113,7 +113,7 @@ fn grants(numbers: impl Iterator<Item = u32>) -> Vec<Vec<u8>> {
     numbers.map(|number| grant(author(A, number), 0)).collect()
 }
 
-/// Two nodes that share `common` authors; each knows `apart` others.
+/// Returns two nodes that share `common` authors and each hold `apart` authors of their own.
 fn villages(common: u32, apart: u32) -> [Node; 2] {
     let base: Vec<_> = [certificate(A, 1, &[])].into_iter().chain(grants(0..common)).collect();
     [0, 1].map(|side| {
@@ -126,7 +126,7 @@ fn villages(common: u32, apart: u32) -> [Node; 2] {
     })
 }
 
-/// Writers of one key that part at `fork`, and what each wrote up to its height.
+/// Returns two logs of one author, with the given lengths, that diverge at sequence number `fork`.
 fn branches(fork: u32, heights: [u32; 2]) -> [Vec<Vec<u8>>; 2] {
     [0u64, 1].map(|side| {
         let mut writer = Writer::new(A, 1);
@@ -138,8 +138,8 @@ fn branches(fork: u32, heights: [u32; 2]) -> [Vec<Vec<u8>>; 2] {
     })
 }
 
-/// Two branches that start at one number lead to the headers, and to a proof on both sides within
-/// one round trip more than honest entries take, whatever the heights.
+/// When two nodes hold diverging logs of any length, both must obtain the double-spend proof at
+/// most one round trip later than honest entries would have synced.
 #[test]
 fn two_branches_are_proven_on_both_sides_whatever_the_heights() {
     let mut forks = 0;
@@ -163,10 +163,10 @@ fn two_branches_are_proven_on_both_sides_whatever_the_heights() {
                     }
                     true
                 });
-                // Symbols, vector, items and wants, items: and one round trip more.
+                // Four turns (symbols, vector, items and wants, items), plus one for the proof.
                 let proven_at = proven_at.expect("both have the proof");
                 assert!(proven_at <= 5, "fork {fork}, heights {a} and {b}: {proven_at} turns");
-                // Some once more, from cache to cache.
+                // Some entries are sent a second time, as cached items.
                 assert!(met.items <= 2 * (a + b) as usize, "{} items", met.items);
                 forks += 1;
             }
@@ -185,7 +185,7 @@ fn gaps_are_filled_and_nothing_held_is_sent() {
         let mut missing = 0;
         let mut nodes = [Node::with(&base), Node::with(&base)];
         for item in &written {
-            let held = dice.below(4); // one, the other, both, both
+            let held = dice.below(4); // 0 or 1: that side lacks the entry
             let lack = |side| held == side;
             nodes.iter_mut().zip(0..).for_each(|(node, side)| {
                 if !lack(side) {
@@ -200,8 +200,8 @@ fn gaps_are_filled_and_nothing_held_is_sent() {
     }
 }
 
-/// A later certificate takes the effect from a checkpoint: what it decided is undecided again, and
-/// comes back to whoever lacks it. Found by the fuzz target `session`.
+/// A later certificate revokes a checkpoint, so the entries that it decided are undecided again and
+/// must sync to a peer that lacks them. Found by the fuzz target `session`.
 #[test]
 fn what_a_checkpoint_without_effect_decided_comes_back() {
     for side in [0, 1] {
@@ -224,8 +224,8 @@ fn what_a_checkpoint_without_effect_decided_comes_back() {
     }
 }
 
-/// Contacts that are cut after so many bytes, until both sides agree: how many there were. Every one
-/// of them gains.
+/// Runs sessions that are cut after `bytes_max` bytes until the digests match, and returns their
+/// number. Asserts that every session transfers at least one item.
 fn short_contacts(nodes: &mut [Node; 2], bytes_max: usize) -> u8 {
     for link in 0..=255 {
         if nodes[0].digest() == nodes[1].digest() {
@@ -253,7 +253,7 @@ fn short_contacts_always_gain() {
     short_contacts(&mut nodes, 1_200);
 }
 
-/// Two nodes that share authors, each of whom has signed something that the first node lacks.
+/// Returns two nodes with the same authors. Only the second node holds each author's payment.
 fn neighbours(authors: u32) -> [Node; 2] {
     let mut nodes = villages(0, 0);
     for number in 0..authors {
@@ -268,8 +268,8 @@ fn neighbours(authors: u32) -> [Node; 2] {
     nodes
 }
 
-/// But for the first ones, which answer a question, ranges are begun beside vectors and wants only
-/// once an item has gone: a contact that ends soon has gained before it goes on looking.
+/// After the first batch, a turn with vectors or wants starts no new range streams until an item
+/// has been sent. A session that is cut early then still makes progress.
 #[test]
 fn the_first_items_come_before_more_ranges() {
     let is_first = |message: &[u8]| {
@@ -302,7 +302,7 @@ fn the_first_items_come_before_more_ranges() {
     }
 }
 
-/// Where a contact is too short for everything, own entries are among what it brings.
+/// A session that is too short for a full sync must still deliver the device's own entries.
 #[test]
 fn own_entries_go_in_the_first_ranges() {
     for side in [0usize, 1] {
@@ -330,7 +330,7 @@ fn own_entries_go_in_the_first_ranges() {
 
 #[test]
 fn symbols_that_come_with_the_opening_save_half_a_round_trip() {
-    // How often the direction changes before the last item.
+    // Counts how often the direction of traffic changes before the last item is sent.
     let changes = |differs| {
         let mut nodes = villages(1_000, 5);
         let [mut first, second] = configs();
@@ -354,7 +354,7 @@ fn symbols_that_come_with_the_opening_save_half_a_round_trip() {
     assert!(met.metadata < 400);
 }
 
-/// Symbols that were changed on the way: nothing decodes, and ranges bring the rest.
+/// Corrupted reconciliation symbols fail to decode, so the session falls back to comparing ranges.
 #[test]
 fn symbols_that_lie_lead_to_ranges() {
     for large in [false, true] {
@@ -378,8 +378,8 @@ fn symbols_that_lie_lead_to_ranges() {
     }
 }
 
-/// Whatever is changed in whatever message: no side says that it is in sync when it is not, and the
-/// next honest contact makes up for it.
+/// After random bit flips in its messages, a session must not report being in sync unless it is.
+/// The next clean session must complete the sync.
 #[test]
 fn tampered_messages_never_end_in_sync_that_is_not() {
     let (mut ended, mut refused) = (0, 0);
@@ -419,11 +419,11 @@ fn streams_without_end_are_cut_off() {
             Ok(outs) => assert!(outs.is_empty()),
             Err(error) => break error,
         }
-        // One stream is as long as it may be: on to the next range.
+        // Wrap around, because a single stream has a maximum length.
         start = (start + 100) % 1_000;
     };
     assert_eq!(error, SyncError::TooManySymbols);
-    // More and more asked for: symbols come to an end, and so does patience.
+    // Endless requests for more symbols get bounded replies and exhaust the work budget.
     let stubborn = |looks_max| {
         let config = Config { looks_max, ..open_handed() };
         let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, config);
@@ -456,8 +456,8 @@ fn streams_without_end_are_cut_off() {
     assert!(symbols < 60 * 1_024 * SYMBOL_BYTES, "one answer a turn at most");
 }
 
-/// A question of a few bytes fetches symbols only of streams that were begun, and of all together no
-/// more than a turn may have; and everything that is looked at counts.
+/// A small request must not be amplified: symbols are sent only for streams already started, up to
+/// the per-turn limit, and every lookup counts against the work budget.
 #[test]
 fn short_questions_do_not_fetch_long_answers() {
     let node = villages(50, 0)[0].clone();
@@ -472,7 +472,7 @@ fn short_questions_do_not_fetch_long_answers() {
     let mut handle = |bytes: &[u8]| session.handle(bytes, &node.replica, &node.shelf).unwrap();
     for number in 0..500u16 {
         let [high, low] = number.to_be_bytes();
-        handle(&[TAG_MORE, 16, high, low, 200, 3]); // Ranges that were never begun.
+        handle(&[TAG_MORE, 16, high, low, 200, 3]); // No stream was started for these.
     }
     handle(&[TAG_MORE, 0, 200, 3]);
     let symbols: usize = handle(&MORE)
@@ -483,7 +483,7 @@ fn short_questions_do_not_fetch_long_answers() {
         })
         .sum();
     assert!((1..=1_024).contains(&symbols), "{symbols}: of the one stream that was begun");
-    // Head asks, offers and requests of cached items are looks, too.
+    // The head ask (13) and cache offer (8) messages also count against the work budget.
     for message in [vec![13, 1, 0, 0, 0, 0], vec![8, 1, 0, 1, 1, 1, 1, 1, 1, 1, 1]] {
         let mut node = node.clone();
         let writer = Writer::new(A, 1);
@@ -497,7 +497,7 @@ fn short_questions_do_not_fetch_long_answers() {
     }
 }
 
-/// Wants for what was never told bring nothing, and one that is repeated is answered once.
+/// A request with an invalid vector index is ignored, and a repeated request is answered once.
 #[test]
 fn wants_are_answered_once() {
     let base = [certificate(A, 1, &[]), grant(author(A, 1), 0), grant(author(A, 1), 1)];
@@ -524,7 +524,7 @@ fn wants_are_answered_once() {
     assert_eq!(met.items, 5);
 }
 
-/// What the session holds stays below a mebibyte, also when everything differs.
+/// A session's memory use stays below 1 MiB even when all 6,000 authors differ.
 #[test]
 fn a_session_stays_small_whatever_differs() {
     let mut nodes = villages(0, 3_000);
@@ -538,7 +538,7 @@ fn a_session_stays_small_whatever_differs() {
     assert_eq!(met.items, 6_000);
 }
 
-/// A peer that says as much as it may of everything does not make the session grow.
+/// A peer that floods the session with every message type cannot push its memory use to 1 MiB.
 #[test]
 #[ignore = "long: a peer that talks for long"]
 fn a_talkative_peer_does_not_make_the_session_grow() {
@@ -590,12 +590,12 @@ fn messages_fit_the_link() {
         let config = || Config { message_bytes_max: bytes_max, ..open_handed() };
         let met = contact(&mut nodes, 1, [config(), config()], |_, _, _| true);
         assert_eq!(met.done, [Some(true); 2]);
-        // The sketch is one piece.
+        // The message that carries the sketch cannot be split, so it may exceed the limit.
         assert!(met.longest <= bytes_max.max(520), "{} of {bytes_max}", met.longest);
     }
 }
 
-/// Items that come from elsewhere while a session runs do it no harm.
+/// Items that arrive from other peers during a session must not cause errors or a wrong result.
 #[test]
 fn gossip_in_the_middle_does_no_harm() {
     for seed in 0..30 {
@@ -618,8 +618,8 @@ fn gossip_in_the_middle_does_no_harm() {
     }
 }
 
-/// The peer knows the key of short ids, being one end of the link: two authors with one tag delay
-/// what is known of them, on that link.
+/// A peer knows the link's short-id key, so it can craft two authors with colliding tags. The
+/// collision may only delay those authors' sync, and only on that link.
 #[test]
 fn colliding_tags_only_delay() {
     let link = 5;
@@ -657,7 +657,8 @@ fn colliding_tags_only_delay() {
     }
 }
 
-/// Items that nobody asked for, or that do not verify, end nothing.
+/// Unsolicited or invalid items are passed to the caller for verification and do not end the
+/// session.
 #[test]
 fn items_out_of_turn_are_handed_on_and_judged_there() {
     let mut nodes = villages(20, 3);

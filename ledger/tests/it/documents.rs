@@ -1,5 +1,5 @@
-//! Documents that people edit together have a class of entries and no code yet. What they need of the ledger is there:
-//! their changes fit into entries, and whoever holds them all, in whichever order, has one document.
+//! Feasibility test for shared documents, which have a reserved entry class but no implementation.
+//! Automerge changes fit into log entries, and applying them in any order yields the same document.
 
 use crate::world::{A, SeededRng, Writer, id};
 use automerge::transaction::Transactable;
@@ -7,10 +7,10 @@ use automerge::{ActorId, Automerge, Change, ObjType, ROOT, ReadDoc};
 use hundi_ledger::record::entry::{Class, Kind};
 use hundi_ledger::record::item::Item;
 
-/// Changes of each of two people.
+/// Number of changes that each of the two editors makes.
 const CHANGES: i64 = 20;
 
-/// The document of everybody whose entries these are.
+/// Builds an Automerge document from the bodies of the document-class entries.
 fn document(entries: &[Vec<u8>]) -> Automerge {
     let bodies = entries.iter().filter_map(|item| match Item::decode(&id(), item) {
         Ok(Item::Entry(entry)) if entry.header().kind.class() == Class::Document => {

@@ -1,5 +1,5 @@
-//! Authors that live on disk: dropped from memory, read again, and opened from summaries, a replica
-//! is what it would be had it kept everything in memory.
+//! Tests of on-disk author state. A replica that evicts and reloads authors, or restarts from
+//! stored summaries, must behave like one that keeps everything in memory.
 
 use crate::generate::{self, Coverage, over_seeds};
 use crate::world::{
@@ -12,7 +12,7 @@ use hundi_ledger::replica::range::{Positions, Range};
 use hundi_ledger::replica::{Key, Replica, Shelf, Status};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A node, and the summaries stored with its items.
+/// A node that also persists per-author summaries, so that it can be restarted.
 #[derive(Clone, Default)]
 struct Opened {
     node: Node,
@@ -31,7 +31,7 @@ impl Opened {
         status
     }
 
-    /// The node as it is after a start: banks' records, and the summaries.
+    /// Simulates a restart: rebuilds the replica from the stored bank records and author summaries.
     fn open_again(&mut self) {
         let mut node = Node { shelf: self.node.shelf.clone(), ..Node::default() };
         let rank = |key: &Key| match key {
@@ -55,7 +55,7 @@ impl Opened {
     }
 }
 
-/// Everything that a replica says without reading an author.
+/// Returns a snapshot of everything that a replica can report without loading an author.
 fn said(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use<> {
     let banks = replica.trust().network().definition().banks.iter().map(|bank| bank.number);
     let banks: Vec<_> =
@@ -77,7 +77,7 @@ fn said(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use<> {
     )
 }
 
-/// Everything that is held of every author.
+/// Returns one line per author that describes all of its records, for comparison.
 fn held(node: &Node) -> Vec<String> {
     let mut told = Vec::new();
     node.replica.for_each_author(&node.shelf, |author, known| {
@@ -114,13 +114,13 @@ fn run(dice: &mut SeededRng, items: &generate::Items, shuffled: bool, reached: &
     let (mut whole, mut evicting, mut opening) =
         (Node::default(), Node::default(), Opened::default());
     for (at, bytes) in items.base.iter().chain(all).enumerate() {
-        // The one that keeps everything in memory counts what was reached.
+        // Record coverage only on the reference node, which never evicts.
         generate::take(&mut whole, bytes, reached);
         evicting.take(bytes);
         opening.take(bytes);
         let keep = dice.below(3) as usize;
         for node in [&mut evicting, &mut opening.node] {
-            // Twice, because what was asked for since the last time is spared once.
+            // Evict twice, because a recently accessed author survives one eviction pass.
             (0..2).for_each(|_| node.replica.evict(keep));
             assert!(node.replica.resident() <= keep);
         }
@@ -175,7 +175,7 @@ fn what_is_dropped_from_memory_changes_nothing_in_any_world() {
     reached.expect("wild", &more);
 }
 
-/// A shelf that counts who is asked for.
+/// An item store wrapper that records which authors are loaded.
 struct Counting<'a>(&'a Node, std::cell::RefCell<BTreeSet<AuthorId>>);
 
 impl Shelf for Counting<'_> {
@@ -189,8 +189,8 @@ impl Shelf for Counting<'_> {
     }
 }
 
-/// Bank time reads the authors whose grants it passes, and nobody else; a certificate that bounds
-/// nothing reads nobody.
+/// A bulletin loads only the authors whose grants expire by its time. A certificate loads no
+/// authors unless it restricts an earlier certificate.
 #[test]
 fn bank_records_read_only_whom_they_concern() {
     let mut node = Node::with(&[certificate(A, 1, &[])]);
@@ -215,7 +215,7 @@ fn bank_records_read_only_whom_they_concern() {
         let _ = node.replica.apply(item, &counting);
         assert_eq!(counting.1.borrow().len(), read);
         assert_eq!(node.replica.resident(), 0, "who was read for it is dropped again");
-        // What the shelf of the next round shows.
+        // Bring the item store up to date for the next iteration.
         let mut again = before.clone();
         again.take(&bytes);
         node.shelf = again.shelf;
@@ -223,7 +223,7 @@ fn bank_records_read_only_whom_they_concern() {
     assert_eq!(node.replica.authors().len(), 3);
 }
 
-/// A range holds exactly the authors whose position lies in it.
+/// `authors_in` returns exactly the authors whose hashed position lies in the range.
 #[test]
 fn ranges_share_the_authors_out() {
     let positions = Positions::new(&id());

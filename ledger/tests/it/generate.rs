@@ -1,8 +1,10 @@
-//! Whole worlds from a seed, in two kinds. An *orderly* one is what honest banks make: numbers
-//! ascend, what is decided stays decided, windows only move on, and authors that contradict
-//! themselves have not been pruned yet. A *wild* one has everything: ties of every record, stolen
-//! keys that a later certificate bounds, checkpoints that take back what others decided, bank time
-//! that goes back, more grants than are held.
+//! Seeded generators of record sets for property tests.
+//!
+//! - An *orderly* set comes from honest banks: record numbers ascend, decisions are final, carry
+//!   windows only advance, and no entry of a double spender has been pruned yet.
+//! - A *wild* set adds bank faults: conflicting records of every kind, stolen keys that a later
+//!   certificate restricts, checkpoints that undo decisions, bank time that goes backwards, and
+//!   surplus grants.
 
 use crate::world::{
     A, B, EPOCH, Node, START, SeededRng, Writer, Written, amount, bulletin_with, certificate,
@@ -20,8 +22,10 @@ use proptest::test_runner::{RngSeed, TestRunner};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// Runs a law over many seeds. The seeds are the same in every run, so that no run fails for not
-/// reaching something; `PROPTEST_RNG_SEED` gives others. A failure names its seed.
+/// Checks a property for `cases` seeds and returns the combined coverage counts.
+///
+/// The seeds are fixed, so that coverage assertions are not flaky; set `PROPTEST_RNG_SEED` for
+/// others. A failure reports its seed.
 pub(crate) fn over_seeds(cases: u32, law: impl Fn(&mut SeededRng, &mut Coverage)) -> Coverage {
     let reached = RefCell::new(Coverage::default());
     let mut config =
@@ -38,7 +42,7 @@ pub(crate) fn over_seeds(cases: u32, law: impl Fn(&mut SeededRng, &mut Coverage)
     reached.into_inner()
 }
 
-/// How often something was reached.
+/// Counts how often each named condition occurred during a property test.
 #[derive(Default)]
 pub(crate) struct Coverage(pub(crate) BTreeMap<&'static str, u64>);
 
@@ -47,7 +51,7 @@ impl Coverage {
         *self.0.entry(what).or_default() += times as u64;
     }
 
-    /// Prints all counts, and fails if one of `wanted` was never reached.
+    /// Prints all counts and asserts that every condition in `wanted` occurred at least once.
     pub(crate) fn expect(&self, law: &str, wanted: &[&str]) {
         for (what, times) in &self.0 {
             println!("{law}: {what}: {times}");
@@ -61,15 +65,17 @@ impl Coverage {
     }
 }
 
-/// The items of a world: bank records first, and what every replica starts from.
+/// The encoded items of one generated scenario.
 pub(crate) struct Items {
-    /// Certificates and enrolment grants that every replica of an orderly world holds.
+    /// Certificates and initial grants that every replica starts with. Empty in a [`wild`]
+    /// scenario.
     pub(crate) base: Vec<Vec<u8>>,
     pub(crate) records: Vec<Vec<u8>>,
     pub(crate) entries: Vec<Vec<u8>>,
 }
 
-/// Forms of contradiction; the name is that of the count.
+/// Coverage labels for the forms of contradiction, in the order that [`contradiction`] numbers
+/// them.
 const FORMS: [&str; 6] = [
     "proof: same sequence",
     "proof: neighbour that does not fit",
@@ -79,12 +85,12 @@ const FORMS: [&str; 6] = [
     "three branches and more",
 ];
 
-/// An orderly world.
+/// Generates a scenario with honest banks and two to four authors, some of which may double-spend.
 pub(crate) fn orderly(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
     let mut items = Items { base: vec![], records: vec![], entries: vec![] };
     for bank in [A, B] {
         items.base.push(certificate(bank, 1, &[]));
-        // Rotation: each certificate honours all that its predecessors signed.
+        // Key rotation: each new certificate keeps all earlier records valid.
         items.records.push(certificate(bank, 2, &[(1, 50)]));
         items.records.push(certificate(bank, 3, &[(1, 50), (2, 60)]));
     }
@@ -107,7 +113,7 @@ pub(crate) fn orderly(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
     items
 }
 
-/// An author that keeps to the rules, at a bank that decides its log bit by bit.
+/// Adds an honest author's grants and log entries, and checkpoints that decide the log in stages.
 fn honest(
     dice: &mut SeededRng,
     reached: &mut Coverage,
@@ -119,7 +125,7 @@ fn honest(
     items.base.push(grant_with(writer.id, 0, |_| {}));
     let serials = 1 + dice.below(3) as u16;
     for serial in 1..=serials {
-        // Earlier grants lapse earlier; the last bulletin's time is epoch 30.
+        // Lower serials tend to expire first. The last bulletin is at epoch 30.
         let claim = START + u32::from(serial) * (5 + dice.below(20) as u32) * EPOCH;
         items.records.push(grant_with(writer.id, serial, |grant| {
             grant.expiry = START + EPOCH;
@@ -160,7 +166,8 @@ fn honest(
     }
 }
 
-/// Checkpoints of ascending frontier; what is settled beyond it stays settled.
+/// Adds checkpoints with an advancing settled frontier. An entry listed as settled beyond the
+/// frontier stays settled in later checkpoints.
 fn checkpoints(
     dice: &mut SeededRng,
     reached: &mut Coverage,
@@ -174,7 +181,8 @@ fn checkpoints(
         frontier += dice.below(12) as usize;
         let Some(last) = written.get(frontier) else { break };
         let beyond = written.iter().zip(&settled).skip(frontier + 1).filter(|(_, yes)| **yes);
-        // Only what the bank can have received by then: all of it from the second version on.
+        // The first checkpoint lists nothing beyond its frontier; later ones list all settled
+        // entries.
         let named: Vec<_> =
             beyond.filter(|_| version > 1).map(|(one, _)| (&one.claim, Outcome::Settled)).collect();
         reached.count("settled beyond the frontier", named.len());
@@ -189,7 +197,7 @@ fn checkpoints(
     }
 }
 
-/// An author that contradicts itself, in one form or several. Nothing of it is pruned yet.
+/// Adds an author that signs contradicting entries. No checkpoint has pruned any of them.
 fn cheat(
     dice: &mut SeededRng,
     reached: &mut Coverage,
@@ -217,7 +225,7 @@ fn cheat(
     items.entries.extend(written.into_iter().map(|one| one.bytes));
 }
 
-/// Entries that contradict what `writer` has signed so far, in the form of that number.
+/// Returns entries that contradict the log of `writer`. `form` is an index into [`FORMS`].
 fn contradiction(dice: &mut SeededRng, writer: &mut Writer, form: usize) -> Vec<Written> {
     let last = writer.last.unwrap();
     let (next, total) = (last.sequence() + 1, last.spent_total.minor());
@@ -251,13 +259,13 @@ fn contradiction(dice: &mut SeededRng, writer: &mut Writer, form: usize) -> Vec<
     }
 }
 
-/// A wild world: an orderly one, and records by a bank that is at fault or robbed.
+/// Generates an [`orderly`] scenario and adds records from faulty or compromised banks.
 pub(crate) fn wild(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
     let mut items = orderly(dice, reached);
     let mut base = core::mem::take(&mut items.base);
     items.records.append(&mut base);
     for bank in [A, B] {
-        // A second certificate of one number, with another key or another bound.
+        // Maybe add a certificate that reuses a number with another key, or restricts earlier keys.
         let number = 1 + dice.below(3) as u16;
         match dice.below(4) {
             0 => items.records.push(certificate_with(bank, number, &[], |record| {
@@ -278,7 +286,8 @@ pub(crate) fn wild(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
             }
         }
         for _ in 0..dice.below(3) {
-            // Ties, bank time that goes back, bulletins of a bounded certificate.
+            // Random bulletins: duplicate epochs, bank time that goes backwards, and restricted
+            // certificates.
             let (epoch, certificate) = (dice.below(40) as u32, 1 + dice.below(3) as u16);
             let time = START + dice.below(u64::from(epoch) + 1) as u32 * EPOCH;
             items.records.push(bulletin_with(bank, epoch, time, |bulletin| {
@@ -297,7 +306,7 @@ pub(crate) fn wild(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
     items
 }
 
-/// Records about one author that honest banks do not sign.
+/// Adds records about one author that an honest bank would never sign.
 fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u32) {
     let id = Writer::new(bank, number).id;
     let any = |dice: &mut SeededRng| (1 + dice.below(3) as u16, dice.below(70) as u32);
@@ -362,7 +371,7 @@ fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u
             record.salt = [salt; 16];
             record.frontier = Some(Frontier { sequence: frontier, hash: Hash([3; 32]) });
         }));
-        // Signed with a stolen key, after the last epoch that is honoured.
+        // A freeze signed with a stolen key: certificate 1 is valid only up to epoch 50.
         items.records.push(freeze_with(id, |freeze| freeze.epoch = 51));
     }
     if dice.one_in(4) {
@@ -371,7 +380,7 @@ fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u
     }
 }
 
-/// A node that took some of the items, and what taking them reached.
+/// Builds a node from the base items and about `share` quarters of the others, recording coverage.
 pub(crate) fn node(
     dice: &mut SeededRng,
     items: &Items,
@@ -393,7 +402,7 @@ pub(crate) fn node(
     node
 }
 
-/// Takes one item and counts what it reached.
+/// Applies one item to `node` and records the result in the coverage counts.
 pub(crate) fn take(node: &mut Node, bytes: &[u8], reached: &mut Coverage) {
     let Some(applied) = node.apply(bytes) else {
         return reached.count("does not verify here", 1);

@@ -1,4 +1,4 @@
-//! Tests through the public interface of the ledger, in one binary.
+//! Integration tests of the ledger's public API, built as one binary.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod adversary;

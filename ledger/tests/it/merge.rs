@@ -1,7 +1,8 @@
-//! The core as a join (docs/decisions/0003-merge-replicas-as-a-join.md).
+//! Property tests that merging replicas is a CRDT join
+//! (docs/decisions/0003-merge-replicas-as-a-join.md).
 //!
-//! In an orderly world merging replicas is commutative, associative and idempotent, strictly. In
-//! any world, wild ones included, it is idempotent, and re-exchange ends in one core.
+//! With honest banks, merging is commutative, associative and idempotent. With faulty banks it is
+//! still idempotent, and repeated exchange converges on one core set.
 
 use crate::generate::{self, Coverage, Items, over_seeds};
 use crate::world::{A, Node, SeededRng, Writer, certificate, checkpoint_with, grant, id};
@@ -10,7 +11,8 @@ use hundi_ledger::id::Hash;
 use hundi_ledger::record::checkpoint::{Name, Outcome, tag};
 use hundi_ledger::record::item::Item;
 
-/// Everything in the core, told apart: where digests differ this says how.
+/// Describes a node's replicated core set line by line, so that a failed assertion shows what
+/// differs.
 fn content(node: &Node) -> Vec<String> {
     let replica = &node.replica;
     let mut told: Vec<String> =
@@ -88,7 +90,8 @@ fn an_orderly_core_is_a_join() {
     reached.expect("orderly", &wanted);
 }
 
-/// Everybody tells everybody everything, with duplicates, in any order, until nothing changes.
+/// Sends every node's items to every other node, with random duplication, reordering and loss,
+/// until all digests match.
 fn exchange(dice: &mut SeededRng, nodes: &mut [Node], reached: &mut Coverage) {
     for round in 0..20 {
         let before: Vec<Hash> = nodes.iter().map(Node::digest).collect();
@@ -107,7 +110,7 @@ fn exchange(dice: &mut SeededRng, nodes: &mut [Node], reached: &mut Coverage) {
                     let again = items.clone();
                     items.extend(again);
                     dice.shuffle(&mut items);
-                    // Lost on the way.
+                    // Simulate message loss in a third of the exchanges.
                     let keep = if order == 1 { items.len() } else { items.len() * 3 / 4 };
                     items.truncate(keep);
                 }
@@ -156,7 +159,8 @@ fn any_order_duplication_loss_and_exchange_end_in_one_core() {
     reached.expect("wild", &wanted);
 }
 
-/// Orderly worlds in any order: what is dropped for want of a record comes again.
+/// An item that arrives before a record that it depends on is dropped, but a later merge restores
+/// it.
 #[test]
 fn orderly_items_in_any_order_end_in_the_core_of_all() {
     over_seeds(40, |dice, reached| {
@@ -168,8 +172,9 @@ fn orderly_items_in_any_order_end_in_the_core_of_all() {
     });
 }
 
-/// Where a bank is at fault pruning loses, and exchange with whoever holds the entry heals: the
-/// counter-example of docs/decisions/0003-merge-replicas-as-a-join.md.
+/// A faulty bank's checkpoint can prune an entry wrongly, which breaks associativity. Merging with
+/// any node that still holds the entry restores it. This is the counter-example in
+/// docs/decisions/0003-merge-replicas-as-a-join.md.
 #[test]
 fn what_a_faulty_bank_prunes_comes_back_from_any_holder() {
     let mut writer = Writer::new(A, 1);
@@ -184,7 +189,8 @@ fn what_a_faulty_bank_prunes_comes_back_from_any_holder() {
         })
     };
     let silent = checkpoint_with(writer.id, 1, |_| {});
-    // Of two checkpoints of one number the higher hash wins: here the one that names nothing.
+    // Of two checkpoints with the same number, the higher id wins. Make the one that omits the
+    // entry win.
     let hash = |bytes: &[u8]| Item::decode(&id(), bytes).unwrap().id();
     let names = (0..=255).map(names).find(|named| hash(named) < hash(&silent)).unwrap();
     let with = |item: &Vec<u8>| Node::with(&[&base[..], core::slice::from_ref(item)].concat());
@@ -197,6 +203,6 @@ fn what_a_faulty_bank_prunes_comes_back_from_any_holder() {
     for holder in [&x, &right] {
         same(&merged(&left, holder, &mut reached), &right, "healed by any holder");
     }
-    // Where nobody holds it the replicas agree as well.
+    // If no node holds the entry any more, the replicas still agree.
     same(&left, &merged(&k, &other, &mut reached), "lost to all");
 }

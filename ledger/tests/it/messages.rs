@@ -1,6 +1,7 @@
-//! What travels between nodes, against `docs/vectors`: payment requests, offers and digests.
-//! Elements, positions, tags, fingerprints and digests are computed here a second time, from what
-//! `docs/protocol/protocol.md` says. Sessions are in `sessions`.
+//! Checks payment requests, offers and digests against the test vectors in `docs/vectors`.
+//!
+//! Set elements, positions, tags, fingerprints and digests are recomputed independently from
+//! `docs/protocol/protocol.md`. The `sessions` module covers sync sessions.
 
 use crate::vectors::json::unhex;
 use crate::vectors::messages::{self, Node, SIDES};
@@ -51,7 +52,7 @@ fn offers() {
         let records: Vec<Vec<u8>> = offer.records.iter().map(|item| item.to_vec()).collect();
         assert_eq!(records, rows(&row["records"]).iter().map(unhex).collect::<Vec<_>>());
         assert_eq!(offer.entry.to_vec(), unhex(&row["entry"]));
-        // What is sent is enough: a node that knows nothing holds its payer's grants after it.
+        // An offer is self-contained: it gives an empty node the payer's grant and checkpoint.
         let Ok(Item::Entry(entry)) = Item::decode(&network, &offer.entry) else { panic!() };
         let payer = entry.header().author;
         let node = Node::with(&records);
@@ -65,7 +66,7 @@ fn offers() {
     }
 }
 
-/// H(context; parts) of the vectors' network.
+/// Computes the protocol's `H(context; parts)` for the test vectors' network.
 fn hash(context: &str, parts: &[&[u8]]) -> [u8; 32] {
     blake3::derive_key(context, &[&network().id().0[..], &parts.concat()].concat())
 }
@@ -74,7 +75,7 @@ pub(crate) fn keyed<const N: usize>(key: &[u8; 32], bytes: &[u8]) -> [u8; N] {
     *blake3::keyed_hash(key, bytes).as_bytes().first_chunk().unwrap()
 }
 
-/// The 2,048 bytes of the sum of elements.
+/// Computes the 2,048-byte LtHash sum of a set of elements.
 pub(crate) fn sum(elements: &[[u8; 32]]) -> Vec<u8> {
     let mut lanes = [0u16; 1024];
     for element in elements {
@@ -110,7 +111,7 @@ fn evidence_parts(of: &Node, author: &AuthorId) -> Option<[[u8; 32]; 2]> {
     (freeze.is_some() || proven).then(|| [freeze.unwrap_or([0; 32]), [u8::from(proven); 32]])
 }
 
-/// The element of a subject from the ids of what is held of it.
+/// Recomputes the set element of a bank or author: a hash over the ids of its stored records.
 fn element(of: &Node, subject: &Subject) -> [u8; 32] {
     let mut parts = Vec::new();
     let name = match subject {
@@ -134,19 +135,19 @@ fn element(of: &Node, subject: &Subject) -> [u8; 32] {
     hash("hundi v1 core element", &[&name, parts.as_flattened()])
 }
 
-/// The element of an author's freeze and proof alone.
+/// Recomputes an author's evidence element, which covers only its freeze and double-spend proof.
 fn evidence_element(of: &Node, author: &AuthorId) -> [u8; 32] {
     let parts = evidence_parts(of, author).unwrap();
     hash("hundi v1 evidence", &[&author.to_bytes(), parts.as_flattened()])
 }
 
-/// The position of an author.
+/// Recomputes an author's position, the keyed hash that assigns it to a sync range.
 pub(crate) fn position(author: &AuthorId) -> u64 {
     let key = blake3::derive_key("hundi v1 position", &network().id().0);
     u64::from_be_bytes(keyed(&key, &author.to_bytes()))
 }
 
-/// What a row about an element says of its subject on the link.
+/// Asserts that a test vector row has the expected element and link-specific tags for `subject`.
 fn check_row(row: &Value, subject: &Subject, element: [u8; 32], link: &[u8; 32]) {
     let key = |purpose| messages::session_key(purpose, link);
     assert_eq!(element, array(&row["element"]));

@@ -1,5 +1,5 @@
-//! The encoding as a law: everything round-trips, everything else is refused, and no byte of a
-//! record can change without making it another record.
+//! Tests that the record encoding is canonical: valid records round-trip, and any changed byte
+//! gives either a decoding error or a different record.
 
 use crate::vectors::build::{items, receipts};
 use crate::vectors::{json, trust, world};
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 mod generate;
 mod laws;
 
-/// Masks that change a byte: every bit alone, and all.
+/// XOR masks for mutating a byte: each single bit, then all bits.
 const MASKS: [u8; 9] = [1, 2, 4, 8, 16, 32, 64, 128, 255];
 
 fn samples() -> Vec<(String, Item)> {
@@ -40,7 +40,8 @@ fn every_changed_byte_is_refused_or_another_record() {
                 assert_ne!(other, item, "{name}: byte {at} means nothing");
                 count[1] += 1;
                 count[2] += u32::from(other.id() == item.id());
-                // Nobody signed this: a third of the masks are enough for the costly check.
+                // The mutated record must not verify. Verification is slow, so check only three
+                // masks.
                 if [1, 128, 255].contains(&mask) {
                     assert!(trust.verify(other).is_err(), "{name}: byte {at} is not covered");
                 }
@@ -52,7 +53,7 @@ fn every_changed_byte_is_refused_or_another_record() {
             "{kind}: {refused} refused, {other} another record, of these {signature} in the signature"
         );
         assert!(other > 0, "some changed byte of every kind still decodes");
-        // Ids never cover signatures: only their 64 or 128 bytes leave the id as it was.
+        // Ids do not cover signatures, so mutating a signature byte leaves the id unchanged.
         assert!(signature > 0);
     }
 }
@@ -67,7 +68,8 @@ fn every_cut_and_every_added_byte_is_refused_or_another_record() {
         for other in others {
             match Item::decode(&network, &other) {
                 Err(_) => {}
-                // An entry's body runs to the end of the item: another body, another entry.
+                // An entry's body extends to the end of the item, so this decodes as a different
+                // entry.
                 Ok(Item::Entry(entry)) => {
                     assert!(matches!(item, Item::Entry(_)), "{name}");
                     assert_ne!(entry.id(), item.id(), "{name}");

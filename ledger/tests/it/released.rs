@@ -1,6 +1,8 @@
-//! A program of somebody else's, written against what was public on 2026-12-20: a bank certifies two phones, one pays
-//! the other with no bank in reach, and a courier becomes equal to both. Only this crate is for programs of others.
-//! **It stays as it is.** What makes it fail to compile or to run breaks theirs.
+//! Compatibility test: a third-party program written against the public API of 2026-12-20. A bank
+//! certifies two phones, one pays the other offline, and a courier syncs with the payee.
+//!
+//! This is the only crate meant for third-party programs. **Do not change this code.** A change
+//! that stops it compiling or passing also breaks those programs.
 
 #[rustfmt::skip]
 #[allow(unused_imports)]
@@ -117,7 +119,7 @@ impl Phone {
     }
 }
 
-/// The bank's certificate, and a grant for each phone.
+/// Returns the bank's certificate, then an enrolment grant and a spending grant for each phone.
 fn records(network: &Network, root: &SecretKey, phones: &[&Phone]) -> Vec<Vec<u8>> {
     let (online, sealing) = (SecretKey::from_seed(&[2; 32]), SealingSecret::from_bytes(&[3; 32]));
     let certificate = Certificate {
@@ -161,7 +163,7 @@ fn records(network: &Network, root: &SecretKey, phones: &[&Phone]) -> Vec<Vec<u8
     [first].into_iter().chain(grants).map(|item| item.encode()).collect()
 }
 
-/// Two phones meet until nothing is left to say.
+/// Runs a sync session to completion and asserts that both phones end up in sync.
 fn meet(phones: &mut [Phone; 2]) {
     let open = |phone: &Phone, first| {
         let config = Config { others_items_max: 1_000, ..Config::default() };
@@ -187,7 +189,7 @@ fn meet(phones: &mut [Phone; 2]) {
         };
         let to = 1 - from;
         let told = sessions[to].handle(&message, &phones[to].replica, &phones[to].shelf).unwrap();
-        // What has arrived is taken before the next message is heard.
+        // Apply received items before handling the next message.
         let (taken, said): (Vec<Out>, Vec<Out>) =
             told.into_iter().partition(|out| matches!(out, Out::Received(_)));
         taken.into_iter().for_each(|out| outs.push_front((to, out)));
@@ -217,7 +219,7 @@ fn a_program_of_somebody_elses_pays_and_is_paid() {
         payee.take(record);
     }
 
-    // What the payee shows, and the payer scans.
+    // The payee displays a payment request, and the payer scans it.
     let amount = Amount::new(1_250).unwrap();
     let currency = Currency::new("INR").unwrap();
     let request = PaymentRequest {
@@ -235,7 +237,7 @@ fn a_program_of_somebody_elses_pays_and_is_paid() {
     let scanned = PaymentRequest::parse(&request.to_uri()).unwrap();
     assert_eq!(scanned, request);
 
-    // The payer signs.
+    // The payer signs the payment and builds the offer.
     let mut log = Log::new(payer.author, Class::Money);
     let grant = grant_for(&payer.replica, &payer.shelf, &log, amount, NOW).unwrap();
     let mut header = log.draft(Kind::PAYMENT, grant.serial, amount, NOW).unwrap();
@@ -261,7 +263,7 @@ fn a_program_of_somebody_elses_pays_and_is_paid() {
         entry: bytes(&item),
     };
 
-    // The payee judges with what it holds, and answers.
+    // The payee verifies the offer offline and returns a receipt.
     let offer = Offer::decode(&offer.encode()).unwrap();
     let VerifiedItem::Entry(entry) = payee.take(&offer.entry) else { panic!("not an entry") };
     let shared = payee.sealing.agree(&payer.sealing.public()).unwrap();
@@ -291,13 +293,14 @@ fn a_program_of_somebody_elses_pays_and_is_paid() {
     let said = read_receipt(&payer.replica, &answer, &payee.author, &entry.id(), &key).unwrap();
     assert!(is_accepted(&said));
 
-    // A courier who holds nothing yet becomes equal to the payee.
+    // A courier with an empty replica syncs with the payee and receives the payment.
     let mut pair = [payee, Phone::new(&network, 30)];
     meet(&mut pair);
     assert!(pair[1].shelf.contains_key(&Key::Entry(payer.author, entry.id())));
 }
 
-/// A phone of that day takes no other word for what became of a payment: whoever adds one here sends it nowhere.
+/// Released phones reject unknown outcomes, deferral reasons and item tags. A variant that is added
+/// here must never be sent to them.
 #[test]
 fn every_word_is_one_that_phones_know() {
     let outcome = |outcome| match outcome {

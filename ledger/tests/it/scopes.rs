@@ -1,4 +1,5 @@
-//! Scopes: nodes with a small budget keep the core of a range of authors, and meet others all the same.
+//! Tests of scoped replicas: small devices that replicate only a range of authors, and still sync
+//! with other nodes.
 
 use crate::contacts::{configs, contact, meet};
 use crate::world::{
@@ -22,7 +23,7 @@ fn scoped(scope: Range, kept: &[AuthorId], items: &[Vec<u8>]) -> Node {
     node
 }
 
-/// Grants of authors, an entry of every third, a freeze of every seventh.
+/// Returns grants for the numbered authors, a payment by every third and a freeze of every seventh.
 fn market(numbers: core::ops::Range<u32>) -> Vec<Vec<u8>> {
     let mut items = vec![certificate(A, 1, &[])];
     for number in numbers {
@@ -83,7 +84,7 @@ fn scoped_nodes_agree_on_what_lies_in_both() {
         (quarter(0), quarter(3)),
     ];
     for (number, (ours, theirs)) in scopes.into_iter().enumerate() {
-        // Each has seen another part of the market.
+        // The nodes start with different, overlapping subsets of the items.
         let parts = [&items[..400], &items[250..]];
         let mut nodes = [scoped(ours, &[], parts[0]), scoped(theirs, &[], &items[..1])];
         parts[1].iter().for_each(|item| {
@@ -105,7 +106,7 @@ fn scoped_nodes_agree_on_what_lies_in_both() {
             assert!(!of(&nodes[0]).is_empty());
             assert_eq!(of(&nodes[0]), of(&nodes[1]));
         }
-        // Once more: nothing of the core is sent again.
+        // A further session must also end in sync.
         let met = meet(&mut nodes, link + 2);
         assert_eq!(met.done, [Some(true); 2]);
         println!("{ours:?} and {theirs:?}: {} items again", met.items);
@@ -116,7 +117,7 @@ fn scoped_nodes_agree_on_what_lies_in_both() {
 fn what_lies_outside_is_bounded_and_the_kept_stay() {
     let kept = author(A, 1);
     let positions = Positions::new(&network().id());
-    // A scope in which neither lies.
+    // Choose a scope that excludes the pinned author.
     let at = (0..4).find(|at| !quarter(*at).contains(positions.of(&kept))).unwrap();
     let mut node = scoped(quarter(at), &[kept], &[certificate(A, 1, &[]), grant(kept, 0)]);
     let cheat = (2..)
@@ -134,15 +135,15 @@ fn what_lies_outside_is_bounded_and_the_kept_stay() {
     assert_eq!(outside, OUTSIDE_AUTHORS_MAX);
     assert!(node.replica.knows(&kept) && node.replica.is_proven(&cheat.id));
     assert!(!node.replica.knows(&author(A, 1_000)) || !node.replica.is_outside(&author(A, 1_000)));
-    // What was forgotten is gone from the shelf, too.
+    // The grants of evicted authors must also be deleted from the item store.
     let known = node.replica.authors().count();
     let grants =
         node.shelf.0.keys().filter(|key| matches!(key, hundi_ledger::replica::Key::Grant(..)));
     assert_eq!(grants.count(), known + 1, "the cheat has two");
 }
 
-/// What a phone carries for others reaches those who keep them, with what certifies it, and is not
-/// offered twice on one link.
+/// A phone forwards a cached out-of-scope entry, with its author's grants, to a node whose scope
+/// includes it. Entries already marked as offered on the link are not sent again.
 #[test]
 fn what_lies_outside_is_carried_in_the_cache() {
     let positions = Positions::new(&network().id());
@@ -165,8 +166,8 @@ fn what_lies_outside_is_carried_in_the_cache() {
     assert_eq!((met.done, met.items), ([Some(true); 2], 0));
 }
 
-/// A copy of the key has paid somebody at a number that the bank has decided otherwise, far below the
-/// payment that the phone carries as well.
+/// The phone caches two entries of an out-of-scope author: a cloned key's payment at an already
+/// decided sequence number, and a much later payment. Both must reach the peer.
 #[test]
 fn what_disputes_a_decided_entry_hides_no_payment_outside() {
     let positions = Positions::new(&network().id());
@@ -194,8 +195,9 @@ fn what_disputes_a_decided_entry_hides_no_payment_outside() {
     }
 }
 
-/// A phone that keeps a quarter hears of so many frozen keys outside it, and then of two payers there:
-/// whether it carries what both paid, and sees that the first pays twice.
+/// Gives a scoped phone `frozen` freezes and then two payments, all from out-of-scope authors.
+/// Returns the number of cached items, and whether the phone detects a double spend by the first
+/// payer.
 fn carries_beside(frozen: usize) -> (usize, bool) {
     let positions = Positions::new(&network().id());
     let mut outside = (0..)
@@ -225,7 +227,8 @@ fn freezes_leave_places_for_those_who_pay() {
     }
 }
 
-/// Anybody can show a phone grants, which are public: they drive out nobody who pays.
+/// Grants are public, so anyone can flood a phone with them. They must not evict authors that have
+/// cached payments.
 #[test]
 fn who_pays_stays_before_who_is_only_known() {
     let positions = Positions::new(&network().id());

@@ -1,5 +1,5 @@
-//! Sealing against people who do not keep to it: the wrong reader, a payer who wraps another key,
-//! bodies moved between entries, and attempts to make one ciphertext open in two ways.
+//! Adversarial tests of entry body and receipt encryption: wrong readers, a payer that wraps a
+//! different key, bodies moved between entries, and ciphertexts crafted to open under two keys.
 
 use crate::vectors::crafted;
 use crate::vectors::world::{self, draft, position, sealing};
@@ -15,7 +15,7 @@ fn network() -> NetworkId {
     world::network().id()
 }
 
-/// The header of a payment at that place in the log.
+/// Returns a payment header with the given sequence number.
 fn header(sequence: u32) -> Header {
     draft(Kind::PAYMENT, position(sequence, Hash([0x77; 32])), 1, 5, 25)
 }
@@ -28,7 +28,8 @@ fn as_payee() -> Shared {
     sealing("payee").agree(&sealing("payer").public()).unwrap()
 }
 
-/// The sealing of `docs/protocol/protocol.md` written a second time, to make what the code would not.
+/// An independent implementation of body encryption from `docs/protocol/protocol.md`, for crafting
+/// bodies that the ledger would never produce.
 mod by_hand {
     use super::*;
 
@@ -55,7 +56,8 @@ mod by_hand {
         text
     }
 
-    /// A body that commits to `payee` and `text` and wraps nothing readable.
+    /// Builds a body whose IV commits to `payee` and `text`, with a zeroed view tag and wrapped
+    /// key.
     pub(crate) fn body(key: &[u8; 32], header: &Header, payee: &[u8; 34], text: &[u8]) -> Vec<u8> {
         let iv = iv(key, header, payee, text);
         [&iv[..], &[0; 33], &stream(key, &iv, text)].concat()
@@ -71,7 +73,8 @@ fn two_readers_open_and_nobody_else() {
     let opened = seal::open(&network, &header, &body, &bank).unwrap();
     assert_eq!(opened.plaintext, plaintext);
     assert_eq!(seal::open_as_payee(&network, &header, &body, &as_payee()).unwrap(), opened);
-    // A stranger passes the view tag one time in 256; then the commitment refuses.
+    // A third party matches the one-byte view tag 1 time in 256, and then fails the commitment
+    // check.
     let mut past_the_tag = 0;
     for n in 0..2_000u16 {
         let mut secret = [0x55; 32];
@@ -94,13 +97,13 @@ fn two_readers_open_and_nobody_else() {
 fn another_key_wrapped_for_the_payee_is_settled_by_disclosure() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
-    // A key that the bank does not derive: only the payee can read this.
+    // Encrypt with a key that the bank cannot derive, so that only the payee can read the body.
     let odd = ContentKey::from_bytes([0x42; 32]);
     let body = seal::seal(&network, &header.head(), &odd, Some(&with_payee()), &plaintext);
     let bank = world::bank_content_key(&network, &header);
     assert_eq!(seal::open(&network, &header, &body, &bank), Err(OpenError::Commitment));
     let opened = seal::open_as_payee(&network, &header, &body, &as_payee()).unwrap();
-    // The payee cannot tell, and answers as always; the receipt carries the key.
+    // The payee cannot detect this and signs a normal receipt, which discloses the key to the bank.
     let statement = Statement {
         entry: header.id(&network),
         verdict: PayeeVerdict::Accepted,
@@ -145,7 +148,8 @@ fn a_body_is_bound_to_its_head() {
         change(&mut changed);
         assert_eq!(seal::open(&network, &changed, &body, &key), Err(OpenError::Commitment));
     }
-    // The body hash is not part of the head: the body is.
+    // Encryption binds every header field except `body_hash`, which is computed from the
+    // ciphertext.
     let mut named = first.clone();
     named.body_hash = body_hash(&network, &body);
     assert!(seal::open(&network, &named, &body, &key).is_ok());
@@ -195,8 +199,8 @@ fn one_ciphertext_opens_under_one_key_only() {
     assert_eq!(opens, [right]);
 }
 
-/// With a short check a payer could search for a body that fits two keys; here the search succeeds
-/// against 16 bits, and the whole check refuses what it found.
+/// With a truncated key commitment, a payer could brute-force a body that opens under two keys.
+/// This test finds 16-bit collisions and checks that the full-length commitment rejects them.
 #[test]
 #[ignore = "long: a search"]
 fn a_search_that_breaks_a_short_check_fails_at_the_whole_one() {
@@ -233,10 +237,10 @@ fn what_opens_to_nonsense_is_final_and_what_does_not_open_is_not() {
     let nonsense = by_hand::body(&key.to_bytes(), &header, &[0; 34], b"no plaintext at all");
     let opened = seal::open(&network, &header, &nonsense, &key);
     assert!(matches!(opened, Err(OpenError::Plaintext(_))), "{opened:?}");
-    // Committed to a payee who cannot be read out of it: as good as not committed.
+    // An undecodable plaintext that commits to a non-zero payee fails the commitment check.
     let nonsense = by_hand::body(&key.to_bytes(), &header, &payee, b"no plaintext at all");
     assert_eq!(seal::open(&network, &header, &nonsense, &key), Err(OpenError::Commitment));
-    // A good plaintext committed to somebody else than it names.
+    // A valid plaintext fails the check if it commits to a payee other than the one it contains.
     let text = world::payment_plaintext("memo").encode();
     let other = world::author(1, "payee").to_bytes();
     for wrong in [other, [0; 34]] {
@@ -258,7 +262,7 @@ fn a_grant_request_is_for_the_bank_alone() {
     assert!(matches!(opened.plaintext, Plaintext::GrantRequest(_)));
     let read = seal::open_as_payee(&network, header, body, &as_payee());
     assert_eq!(read, Err(OpenError::NotForReader));
-    // Kinds without a sealed body open for nobody.
+    // Entry kinds that have no encrypted body cannot be opened at all.
     for kind in [Kind::CLOSE, Kind::APPROVAL, Kind::DOCUMENT, Kind(0x2a)] {
         let header = Header { kind, ..header.clone() };
         assert_eq!(seal::open(&network, &header, body, &key), Err(OpenError::Malformed));
@@ -294,7 +298,7 @@ fn a_receipt_speaks_for_its_signer_its_bank_and_its_entry_only() {
         assert_eq!(seal::receipt::open(&network, changed, &key), None);
         assert!(seal::receipt::open_as_bank(&network, changed, &shared()).is_none());
     }
-    // The wrapped key concerns the bank alone; the payer knows the key already.
+    // A corrupt wrapped key affects only the bank, because the payer already has the content key.
     changed[5].wrapped_key[0] ^= 1;
     assert_eq!(seal::receipt::open(&network, &changed[5], &key), Some(statement));
     assert!(seal::receipt::open_as_bank(&network, &changed[5], &shared()).is_none());

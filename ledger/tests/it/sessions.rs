@@ -1,5 +1,5 @@
-//! The sessions of `docs/vectors/sync.json`: they run byte for byte as told, and every value in them
-//! is what `docs/protocol/protocol.md` says, computed a second time from what the sender holds as it speaks.
+//! Replays the sync sessions in `docs/vectors/sync.json` and compares them byte for byte. Message
+//! fields are also recomputed from the sender's state, following `docs/protocol/protocol.md`.
 
 use crate::messages::{keyed, position, sum};
 use crate::vectors::json::{hex, unhex};
@@ -54,7 +54,7 @@ fn sessions_run_byte_for_byte_as_told() {
     }
 }
 
-/// One side of one session as it speaks, read a second time.
+/// Independently recomputes the messages of one session side from that node's current state.
 struct Second<'a> {
     link: [u8; 32],
     own: &'a [AuthorId],
@@ -81,7 +81,7 @@ impl Second<'_> {
         self.node.replica.head_elements().collect()
     }
 
-    /// The authors in a range, with their elements.
+    /// Returns the authors in a sync range, each with its set element.
     fn authors(&self, range: &Value) -> Vec<(AuthorId, Hash)> {
         let (bits, first) = bounds(range);
         let inside = |author: &AuthorId| {
@@ -110,7 +110,8 @@ impl Second<'_> {
         sum(&self.node.replica.elements().map(|(_, of)| of.0).collect::<Vec<_>>())
     }
 
-    /// Checks what a message says; false for those that say nothing about what is held.
+    /// Asserts that a message's fields match the sender's state. Returns `false` if the message
+    /// does not describe that state.
     fn check(&self, side: usize, message: &str, fields: &Value) -> bool {
         match message {
             "open" | "open more" | "turn" | "equal" => return self.check_values(side, fields),
@@ -194,7 +195,7 @@ impl Second<'_> {
         hex(keyed::<2>(&self.key("tag"), &ids))
     }
 
-    /// What a vector says of an author.
+    /// Returns the expected JSON of an author's state vector, as sent in a `have` message.
     fn held(&self, author: &Author) -> Value {
         let ids: Vec<Hash> = author.grants().map(|grant| grant.id()).collect();
         let serials: Vec<u16> = author.grants().map(|grant| grant.serial.0).collect();
@@ -255,14 +256,14 @@ impl Second<'_> {
         assert_eq!(json!(bulletin), said["bulletin"]);
     }
 
-    /// The wide tags of what is cached.
+    /// Returns the 8-byte keyed tags of all cached items.
     fn cached(&self) -> Vec<[u8; 8]> {
         let ids = self.node.replica.cached().map(|(_, id)| id);
         ids.map(|id| keyed(&self.key("tag"), &id.0)).collect()
     }
 }
 
-/// How many bits all positions in a range share, and its first position.
+/// Returns a range's prefix length in bits and its first position.
 fn bounds(range: &Value) -> (u64, u64) {
     let mut first = [0; 8];
     let prefix = unhex(&range["prefix"]);
@@ -270,7 +271,7 @@ fn bounds(range: &Value) -> (u64, u64) {
     (range["bits"].as_u64().unwrap(), u64::from_be_bytes(first))
 }
 
-/// A bitmap without the empty bytes at its end.
+/// Encodes a bitmap as little-endian hexadecimal, without trailing zero bytes.
 fn bitmap(bits: u64) -> String {
     let bytes = bits.to_le_bytes();
     let length = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
@@ -319,7 +320,7 @@ fn messages_that_are_none_end_a_session() {
         count += 1;
     }
     assert!(count > 50);
-    // They are read; all but openings come too early here.
+    // These messages decode, but a new session accepts only an opening message.
     for row in rows(&file["taken"]) {
         let opening = row["bytes"].as_str().unwrap().starts_with("02");
         let due = session().handle(&unhex(&row["bytes"]), &replica, &shelf);

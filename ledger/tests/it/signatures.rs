@@ -1,5 +1,5 @@
-//! Signatures have one verdict everywhere: single and batch agree on every crafted row, whatever
-//! stands beside it, and the rows are such that another verifier's do not.
+//! Tests that single and batch signature verification agree on every crafted edge case, in any
+//! batch. The cases include some on which `ed25519-dalek` is inconsistent.
 
 use crate::vectors::crafted::{self, Row, rows};
 use crate::vectors::world;
@@ -20,7 +20,7 @@ fn honest(n: u8) -> Triple {
     (key.public(), message, key.sign(&message))
 }
 
-/// Calls `visit` with every order of `items`.
+/// Calls `visit` with every permutation of `items[from..]`.
 fn permutations<T: Copy>(items: &mut [T], from: usize, visit: &mut impl FnMut(&[T])) {
     if from == items.len() {
         return visit(items);
@@ -57,7 +57,7 @@ fn a_verifier_that_remembers_a_key_has_the_same_verdict() {
     let rows = rows();
     let mut verifier = Verifier::default();
     for row in &rows {
-        // The first finds the point, the second has it, the third finds it again.
+        // Three passes: a key cache miss, a hit, and a miss after another key has replaced it.
         for other in [None, None, Some(honest(1))] {
             if let Some((key, message, signature)) = other {
                 assert!(verifier.verify(&key, &message, &signature).is_ok());
@@ -65,7 +65,7 @@ fn a_verifier_that_remembers_a_key_has_the_same_verdict() {
             let verdict = verifier.verify(&row.key, &row.message, &row.signature);
             assert_eq!(verdict.is_ok(), row.valid, "{}", row.name);
         }
-        // The key that is remembered is not taken for another.
+        // The cached key must not make another key's signature verify.
         let (_, message, signature) = honest(2);
         let alone = verify(&row.key, &message, &signature);
         assert_eq!(verifier.verify(&row.key, &message, &signature), alone, "{}", row.name);
@@ -78,7 +78,8 @@ fn what_was_verified_ahead_has_the_same_verdict() {
         let items = [honest(1), triple(&row), honest(2)];
         let mut verifier = Verifier::default();
         verifier.verify_ahead(&items, [7; 32]);
-        // Nothing that stood in the batch vouches for another key, message or signature.
+        // The pre-verified batch must not validate a different key, message and signature
+        // combination.
         let (key, message, signature) = honest(1);
         assert!(verifier.verify(&honest(2).0, &message, &signature).is_err(), "{}", row.name);
         assert!(verifier.verify(&key, &honest(2).1, &signature).is_err(), "{}", row.name);
@@ -97,7 +98,7 @@ fn what_is_remembered_has_the_same_verdict() {
         let items = [honest(1), triple(&row), honest(2)];
         for _ in 0..2 {
             assert_eq!(verifier.verify_all(&items, [7; 32]), verify_batch(&items, [7; 32]));
-            // Nothing that is remembered vouches for another key, message or signature.
+            // Cached results must not validate a different key, message and signature combination.
             for (one, other) in [(0, 1), (1, 2), (2, 0)] {
                 let ((key, message, signature), (key_2, message_2, signature_2)) =
                     (items[one], items[other]);
@@ -120,7 +121,7 @@ fn what_is_remembered_has_the_same_verdict() {
 fn every_order_of_mixed_rows_has_the_verdict_of_the_worst() {
     let rows = rows();
     let mut batches = 0;
-    // Every row meets its four successors, so that accepted and refused ones are neighbours too.
+    // Batch each row with three others, seven rows apart, to mix valid and invalid signatures.
     for start in 0..rows.len() {
         let mut chosen: Vec<&Row> =
             (0..4).map(|step| &rows[(start + 7 * step) % rows.len()]).collect();
@@ -157,7 +158,8 @@ proptest! {
     }
 }
 
-/// What dalek says of a row: singly, strictly, and in a batch of one.
+/// Returns the results of `ed25519-dalek`'s plain, strict and batch verification of a row, or
+/// `None` if its key does not parse.
 fn dalek(row: &Row) -> Option<[bool; 3]> {
     let key = VerifyingKey::from_bytes(&row.key.0).ok()?;
     let signature = DalekSignature::from_bytes(&row.signature.0);
@@ -179,8 +181,8 @@ fn the_rows_bite_another_verifier() {
         .map(|row| row.name.clone())
         .collect();
     println!("dalek disagrees with itself on {} rows: {split:?}", split.len());
-    // Under an honest, certified key, and whatever coefficients the batch draws: R is neutral, in
-    // its second spellings.
+    // Non-canonical encodings of the identity point as R trigger the mismatch with an honest key,
+    // whichever random coefficients the batch uses.
     for spelling in ["ee..7f", "ee..ff", "01..80"] {
         let name = format!("R not canonical, {spelling}");
         assert!(split.contains(&name), "{name}");
@@ -206,7 +208,7 @@ fn an_entry_with_a_crafted_signature_is_one_thing_to_phone_and_gateway() {
         Entry::verify_all(crafted.clone(), [1; 32], &mut Verifier::default()).unwrap().len(),
         crafted.len()
     );
-    // One forgery among them: the batch gives all back, and singly only that one is refused.
+    // With one forgery, the batch fails and returns all entries. Single verification then finds it.
     let mut bytes = crafted[3].encode();
     bytes[154 - 40] ^= 1;
     crafted[3] = Entry::decode(&network, &bytes).unwrap();
@@ -237,7 +239,7 @@ fn keys_that_could_misbehave_are_refused_at_enrolment() {
     );
     assert_eq!((counts[2], counts[3]), (8, 7), "the whole torsion group");
     assert!(counts[0] >= 1 && counts[1] >= 6);
-    // Why: under a key of small order one signature holds for many messages.
+    // Small-order keys are dangerous because one signature is valid for many messages.
     let small = crafted::keys().into_iter().find(|(_, _, verdict)| *verdict == "small order");
     let (_, key, _) = small.unwrap();
     let row = rows().into_iter().find(|row| row.key == key && row.valid).unwrap();

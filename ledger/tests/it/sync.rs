@@ -1,5 +1,5 @@
-//! Sync sessions through a byte pipe: what they reach, what they cost, and what a faulty link or a
-//! hostile peer can and cannot do.
+//! Tests of sync sessions over an in-memory link: convergence, bandwidth cost, link faults and
+//! hostile peers.
 
 use crate::generate::{self, Coverage, over_seeds};
 use crate::world::{
@@ -19,18 +19,18 @@ const TAG_TURN: u8 = 4;
 const TAG_CACHE: u8 = 8;
 const TAG_WANTS: u8 = 10;
 const TAG_EQUAL: u8 = 15;
-/// How a turn ends.
+/// Payload bytes of a `turn` message: the sender has more to send, or has finished.
 const MORE: u8 = 0;
 const FINISHED: u8 = 2;
 
-/// What became of one contact.
+/// Transcript and results of one simulated sync session.
 #[derive(Debug, Default)]
 struct Contact {
-    /// What each side said at its end, initiator first.
+    /// Whether each side reported being in sync, initiator first. `None` if it did not finish.
     done: [Option<bool>; 2],
-    /// Every message: who sent it, and its bytes.
+    /// Every message sent, as (sender index, bytes).
     sent: Vec<(usize, Vec<u8>)>,
-    /// Signatures of entries that each side verified.
+    /// Number of entry signatures that each side verified.
     verified: [u32; 2],
     offered: [BTreeSet<Key>; 2],
     errors: usize,
@@ -46,14 +46,14 @@ impl Contact {
         self.sent.iter().filter(|(_, bytes)| bytes[0] == TAG_TURN).count()
     }
 
-    /// The items that one side sent, in order.
+    /// Returns the items that one side sent, in order.
     fn items(&self, side: usize) -> Vec<Item> {
         let of = self.sent.iter().filter(|(from, bytes)| *from == side && bytes[0] == TAG_ITEM);
         of.map(|(_, bytes)| Item::decode(&id(), &bytes[1..]).unwrap()).collect()
     }
 }
 
-/// What the link does with a message.
+/// How the simulated link treats one message.
 #[derive(Clone, Copy, PartialEq)]
 enum Fate {
     Arrives,
@@ -62,7 +62,8 @@ enum Fate {
     Cut,
 }
 
-/// One item at a node the way a driver takes it.
+/// Applies a received item as a real node would, skipping known entries and counting entry
+/// signature checks in `verified`.
 fn receive(node: &mut Node, bytes: &[u8], verified: &mut u32) {
     if let Ok(Item::Entry(entry)) = Item::decode(&id(), bytes) {
         let claim = Claim::of(entry.header(), entry.id());
@@ -75,7 +76,8 @@ fn receive(node: &mut Node, bytes: &[u8], verified: &mut u32) {
     node.take(bytes);
 }
 
-/// One contact of two nodes on a link with that handshake hash.
+/// Runs one sync session. `link` fills the handshake hash, and `fate` decides the delivery of each
+/// message by its index.
 fn contact(
     nodes: &mut [Node; 2],
     link: u8,
@@ -123,7 +125,7 @@ fn contact(
         {
             match sessions[to].handle(&bytes, &nodes[to].replica, &nodes[to].shelf) {
                 Ok(outs) => {
-                    // What arrives is applied before the next message is handled.
+                    // Apply received items before handling the next message.
                     let (items, rest) =
                         outs.into_iter().partition(|out| matches!(out, Out::Received(_)));
                     let items: Vec<Out> = items;
@@ -149,7 +151,7 @@ fn configs() -> [Config; 2] {
     [open_handed(), open_handed()]
 }
 
-/// A contact on a link that does nothing wrong.
+/// Runs a session on a fault-free link and asserts that both sides report the true result.
 fn meet(nodes: &mut [Node; 2], link: u8) -> Contact {
     let told = contact(nodes, link, configs(), |_| Fate::Arrives);
     assert_eq!(told.errors, 0);
@@ -158,7 +160,7 @@ fn meet(nodes: &mut [Node; 2], link: u8) -> Contact {
     told
 }
 
-/// Nodes that know the first bank and one author with its grants.
+/// Returns two identical nodes that hold one author's grants, and a writer for that author.
 fn pair() -> ([Node; 2], Writer) {
     let writer = Writer::new(A, 1);
     let node = Node::with(&[certificate(A, 1, &[]), grant(writer.id, 0), grant(writer.id, 1)]);
@@ -180,7 +182,7 @@ fn one_contact_makes_orderly_cores_equal() {
         let mut merged = nodes[0].clone();
         merged.merge(&nodes[1]);
         let mut told = meet(&mut nodes, 1);
-        // What arrives may uncover more; a second contact has the rest.
+        // Newly received records may admit further items, which need a second session.
         if told.done != [Some(true); 2] {
             reached.count("second contact", 1);
             told = meet(&mut nodes, 2);
@@ -232,7 +234,8 @@ fn cut_lost_and_repeated_messages_only_delay() {
     reached.expect("links", &["cut", "lost", "twice", "clean"]);
 }
 
-/// Cut after any message, both keep what arrived, and what is missing only shrinks.
+/// Cuts the link after each message in turn. A later cut never transfers fewer entries, and the
+/// next session completes the sync.
 #[test]
 fn every_cut_gains() {
     let (nodes, mut writer) = pair();
@@ -260,7 +263,7 @@ fn in_sync_costs_sixteen_bytes() {
     let bytes = told.bytes(false);
     println!("in sync: {bytes} bytes, {} messages", told.sent.len());
     assert!(bytes <= 16 && told.sent.len() == 2);
-    // Now and then nodes reconcile all the same.
+    // With `force`, the nodes reconcile even though their fingerprints match.
     let config = || Config { force: true, ..open_handed() };
     let told = contact(&mut nodes, 1, [config(), open_handed()], |_| Fate::Arrives);
     assert_eq!(told.done, [Some(true); 2]);
@@ -313,7 +316,7 @@ fn decided_entries_do_not_come_back() {
         for one in &written[..6] {
             nodes.iter_mut().for_each(|node| assert!(node.take(&one.bytes).unwrap().is_new()));
         }
-        // One has the newer checkpoint, the other two newer entries.
+        // Node 0 has the newer checkpoint; node 1 has two newer entries.
         nodes[0].take(&checkpoint_at(writer.id, 2, &written[4].claim)).unwrap();
         nodes[1].take(&checkpoint_at(writer.id, 1, &written[1].claim)).unwrap();
         for one in &written[6..] {
@@ -386,7 +389,8 @@ fn evidence_goes_first_whoever_opens() {
         let first: Vec<u32> = sent.iter().map(rank).collect();
         let evidence = first.iter().rposition(|rank| *rank == 1).unwrap();
         assert!(!first[..evidence].contains(&3), "before every entry: {first:?}");
-        // In the first turn that this side speaks, and the other needs nothing before it.
+        // The first freeze (tag 4) or proof (tag 6) must be sent within the first two turns after
+        // the opening.
         let turn = told
             .sent
             .iter()
@@ -398,7 +402,7 @@ fn evidence_goes_first_whoever_opens() {
 
 #[test]
 fn many_tags_of_evidence_send_only_what_lacks() {
-    // More than one message of tags.
+    // Use more freezes than one message could list by tag.
     let mut records = vec![certificate(A, 1, &[])];
     for number in 0..2_100 {
         records.push(grant(author(A, number), 0));
@@ -422,7 +426,6 @@ fn the_cache_is_offered_after_the_core_and_once() {
     for content in 0..5 {
         nodes[0].take(&receipt(writer.id, 1, content)).unwrap();
     }
-    // A peer that refuses them: on a link that loses every receipt.
     let told = contact(&mut nodes, 1, configs(), |_| Fate::Arrives);
     assert_eq!(told.done, [Some(true); 2]);
     assert_eq!(nodes[1].replica.receipts().count(), 5);
@@ -432,7 +435,7 @@ fn the_cache_is_offered_after_the_core_and_once() {
     let offer = told.sent.iter().position(|(_, bytes)| bytes[0] == TAG_CACHE).unwrap();
     let entry = told.sent.iter().position(|(_, bytes)| bytes[..2] == [TAG_ITEM, 7]).unwrap();
     assert!(entry < offer, "the core is through before the cache is offered");
-    // Never twice on one link, whatever became of them.
+    // Items are not offered twice on one link, even if the peer has lost them.
     let [offered, other] = told.offered;
     assert_eq!(offered.len(), 5);
     nodes[1] = pair().0[1].clone();
@@ -456,7 +459,8 @@ fn the_budget_for_others_holds() {
     assert_eq!(told.done, [Some(true); 2], "one's own are outside of it");
 }
 
-/// Invariant I8: whatever one author signs, a session verifies three of its odd entries.
+/// Invariant I8: a session verifies at most three conflicting entries per author, however many the
+/// author signs.
 #[test]
 fn an_equivocator_costs_three_verifications() {
     let (nodes, mut writer) = pair();
@@ -477,7 +481,7 @@ fn an_equivocator_costs_three_verifications() {
     }
     assert!(node.proven(&writer.id));
     assert_eq!((verified, passed), (PROVEN_VERIFICATIONS_PER_SESSION_MAX, 3));
-    // Entries beyond the window, and forged ones inside it, are bounded as well.
+    // Verification is also bounded for entries beyond the carry window and for forged entries.
     let (mut session, _) =
         Session::open(false, &[2; 32], &node.replica, &node.shelf, open_handed());
     let other = Writer::new(A, 2);
@@ -496,7 +500,7 @@ fn an_equivocator_costs_three_verifications() {
     assert!(passed <= 3 + 128, "{passed}");
 }
 
-/// Several proven authors: each has its own three.
+/// The limit of three verifications applies to each proven double spender separately.
 #[test]
 fn cached_entries_of_several_authors_arrive() {
     let mut records = vec![certificate(A, 1, &[])];
@@ -515,7 +519,7 @@ fn cached_entries_of_several_authors_arrive() {
     assert_eq!(cached, 8, "two of each");
 }
 
-/// A peer that repeats our own value does not make us say that we are in sync.
+/// A peer that echoes the local fingerprint must not make the session report being in sync.
 #[test]
 fn an_echo_is_not_agreement() {
     let (nodes, _) = pair();
@@ -563,13 +567,13 @@ fn turns_and_messages_end() {
         .map(|_| session.handle(&[TAG_WANTS], &node.replica, &node.shelf))
         .position(|it| it.is_err());
     assert!(messages.is_some(), "a turn without end");
-    // A message that is not due.
+    // A responder must reject a `turn` message that arrives before the opening.
     let (mut session, _) =
         Session::open(false, &[1; 32], &node.replica, &node.shelf, open_handed());
     assert_eq!(session.handle(&turn, &node.replica, &node.shelf), Err(SyncError::NotDue));
 }
 
-/// Bytes of nobody's making, and honest messages with bytes changed.
+/// Feeds a session random bytes and replayed, mutated or truncated messages from a real session.
 #[test]
 fn a_hostile_peer_gains_nothing() {
     let reached = over_seeds(40, |dice, reached| {
@@ -602,7 +606,8 @@ fn a_hostile_peer_gains_nothing() {
                         match out {
                             Out::Received(item) => receive(&mut victim, &item, &mut 0),
                             Out::Done { in_sync } => {
-                                // The values that were repeated are the honest peer's own.
+                                // Only a fingerprint replayed from the honest session may end in
+                                // sync.
                                 assert!(!in_sync || was_said(&honest, &message));
                                 reached.count("ended", 1);
                             }
@@ -628,7 +633,7 @@ fn a_hostile_peer_gains_nothing() {
     reached.expect("hostile", &["taken", "refused", "ended"]);
 }
 
-/// The value of a core that a message states, if it states one.
+/// Returns the replica fingerprint in a sync message, if the message type has one.
 fn value(message: &[u8]) -> Option<&[u8]> {
     match message.first() {
         Some(&TAG_OPEN) => message.get(1..7),
@@ -638,14 +643,15 @@ fn value(message: &[u8]) -> Option<&[u8]> {
     }
 }
 
-/// Whether the value in a message was said by one who held that core.
+/// Returns whether the fingerprint in `message` also occurs in the honest transcript.
 fn was_said(honest: &[(usize, Vec<u8>)], message: &[u8]) -> bool {
     honest.iter().any(|(_, bytes)| value(bytes).is_some() && value(bytes) == value(message))
 }
 
 #[test]
 fn grants_that_only_one_side_may_forget() {
-    // A tie of checkpoints: both are sent, one wins, and entries that the loser had pruned return.
+    // Two checkpoints share a number. Both are sent, one wins, and any entries that only the losing
+    // one pruned are restored.
     let (mut nodes, mut writer) = pair();
     let written: Vec<_> = (0..6).map(|_| writer.pay(1)).collect();
     for one in &written {

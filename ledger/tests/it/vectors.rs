@@ -1,5 +1,5 @@
-//! The files of `docs/vectors` against the code. They are written by the example `vectors` alone;
-//! here they are read.
+//! Checks the ledger against the test vectors in `docs/vectors`. These tests only read the files;
+//! the `vectors` example generates them.
 
 pub(crate) mod build;
 mod clearing;
@@ -54,7 +54,7 @@ pub(crate) fn network() -> Network {
     Network::decode(&json::unhex(&file("network.json")["bytes"])).unwrap()
 }
 
-/// The network's trust with every certificate of the vectors.
+/// Returns a trust store for the test vectors' network that holds all of its certificates.
 pub(crate) fn trust() -> Trust {
     let mut trust = Trust::new(network());
     for (_, certificate) in world::certificates(&network().id()) {
@@ -255,7 +255,8 @@ fn decode_error(error: DecodeError) -> &'static str {
     }
 }
 
-/// The step and error with which `input` is refused; none when it is taken.
+/// Returns the step (`decode` or `verify`) and error label with which `bytes` are rejected, or
+/// `None` if they are accepted. `input` names the type to decode.
 fn refusal(trust: &Trust, input: &str, bytes: &[u8]) -> Option<(&'static str, &'static str)> {
     let plaintext = |kind| Plaintext::decode(kind, bytes).err();
     let decoded = match input {

@@ -1,6 +1,8 @@
-//! The payee's acceptance rule as a table: the case in which every line holds, and for
-//! each line one change that breaks it, with the exact judgement. Then the payer's verdict against
-//! the payee's: what the payer's device allows, an honest payee with the same records accepts.
+//! Tests of the payee's offline acceptance rules. Each starts from a valid payment, breaks one rule
+//! and asserts the exact judgement.
+//!
+//! A property test also checks that a payee with the same records accepts every payment that the
+//! payer's device allows.
 
 use crate::world::{
     self, A, B, EPOCH, NOW, Node, START, Writer, Written, amount, author, bulletin_with,
@@ -23,7 +25,7 @@ use proptest::prelude::*;
 
 mod held;
 
-/// Everything a verdict looks at, owned, so that a test can change one thing.
+/// Owned inputs to the payee's acceptance check, so that a test can change one at a time.
 struct Scene {
     node: Node,
     payer: Writer,
@@ -46,7 +48,8 @@ fn asked(minor: u64) -> Expected {
 }
 
 impl Scene {
-    /// A payer with that grant; its second entry pays 50 to the payee.
+    /// Creates a fixture in which the payer's second entry pays 50. `change` edits the spending
+    /// grant.
     fn granted(change: impl FnOnce(&mut Grant)) -> Self {
         let mut payer = Writer::new(A, 1);
         let records =
@@ -70,7 +73,7 @@ impl Scene {
         Self::granted(|_| {})
     }
 
-    /// The scene with another entry in the place of the second.
+    /// Replaces the payment under test with one whose header is edited by `change`.
     fn header(mut self, change: impl FnOnce(&mut Header)) -> Self {
         let mut header = self.payer.next(Kind::PAYMENT, 1, 50);
         change(&mut header);
@@ -78,7 +81,7 @@ impl Scene {
         self
     }
 
-    /// The scene with more records at the payee.
+    /// Adds `items` to the payee's replica.
     fn knows(mut self, items: &[Vec<u8>]) -> Self {
         for item in items {
             assert!(self.node.take(item).unwrap().is_new());
@@ -91,7 +94,7 @@ impl Scene {
         self
     }
 
-    /// The payer pays `count` times before the judged payment.
+    /// Makes the payment under test follow `count` earlier payments.
     fn after(mut self, count: u32) -> Self {
         for _ in 1..count {
             let written = self.payer.pay(1);
@@ -114,7 +117,7 @@ impl Scene {
     }
 }
 
-/// The first entry of the scene's payer.
+/// Returns the first entry in the log of the fixture's payer.
 fn first() -> Written {
     Writer::new(A, 1).pay(20)
 }
@@ -134,19 +137,19 @@ fn a_payment_for_which_every_line_holds() {
     assert_eq!(Scene::new().judge(), ACCEPT);
     let any = Expected::Request { currency: inr(), amount: None, expires: NOW };
     assert_eq!(Scene::new().expects(any).judge(), ACCEPT, "a request that names no amount");
-    // The first entry needs nothing before it.
+    // A log's first entry needs no previous header.
     let mut scene = Scene::new().expects(asked(20));
     (scene.entry, scene.previous) = (first().entry, None);
     assert_eq!(scene.judge(), ACCEPT);
-    // Directly after the frontier.
+    // The payment directly follows the checkpoint's settled frontier.
     let scene = Scene::new().knows(&[checkpoint_at(author(A, 1), 3, &first().claim)]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 3, unsure: false });
-    // The bank's freezes are held in full: the receipt says up to which epoch.
+    // The payee holds all freezes that the bulletin covers, so it reports the bulletin's epoch.
     let scene = Scene::new().knows(&[bulletin_with(A, 4, START + 50, |_| {})]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 4, checkpoint: 0, unsure: false });
     let scene = Scene::granted(|grant| grant.flags = FLAG_BEARER);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 0, unsure: true });
-    // A held entry is as good as a sent one.
+    // The previous header need not be sent if the payee already holds that entry.
     let mut scene = Scene::new().knows(&[first().bytes]);
     scene.previous = None;
     assert_eq!(scene.judge(), ACCEPT);
@@ -165,7 +168,7 @@ fn the_grant_must_be_in_force() {
     assert_eq!(scene.judge(), ACCEPT, "its last second");
     scene.now = START + 86_401;
     assert_eq!(scene.judge(), not_now(DeferReason::Expired));
-    // A clock that is behind is never believed against the bank's.
+    // Bank time from a bulletin overrides a local clock that is behind.
     let late = START + 2 * 86_400;
     let scene = Scene::new().expects(any).knows(&[bulletin_with(A, 48, late, |_| {})]);
     assert_eq!((scene.now, scene.judge()), (NOW, not_now(DeferReason::Expired)));
@@ -181,7 +184,7 @@ fn the_grant_must_be_in_force() {
     let mut scene = Scene::new();
     scene.node = Node::default();
     assert_eq!(scene.judge(), not_now(DeferReason::MissingGrant));
-    // A certificate that bounds the signer of the grant takes its effect away.
+    // A later certificate that revokes the grant's signing key also revokes the grant.
     let scene = Scene::new().knows(&[certificate(A, 2, &[(1, 0)])]);
     assert_eq!(scene.judge(), not_now(DeferReason::MissingGrant));
 }
@@ -189,7 +192,7 @@ fn the_grant_must_be_in_force() {
 #[test]
 fn the_header_contradicts_nothing_held() {
     let payer = Scene::new().payer;
-    // What the payee holds, and the payer sends nothing or something else.
+    // The payment contradicts an entry that the payee already holds.
     let equivocation = payer.sign(payer.next(Kind::PAYMENT, 1, 51), b"");
     let scene = Scene::new().knows(&[equivocation.bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "same sequence");
@@ -202,7 +205,7 @@ fn the_header_contradicts_nothing_held() {
     let later = payer.sign(payer.at(9, 0, 0, 0).into_refund(), b"");
     let scene = Scene::new().knows(&[later.bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "serial goes back");
-    // The header before it, as sent.
+    // The payment contradicts the previous header sent with it.
     let misfit = |header: &mut Header| header.spent_total = amount(71);
     assert_eq!(Scene::new().header(misfit).judge(), refuse(RefusedContradiction), "gap");
     let previous = |header: &mut Header| {
@@ -213,11 +216,11 @@ fn the_header_contradicts_nothing_held() {
     let mut scene = Scene::new();
     scene.previous = None;
     assert_eq!(scene.judge(), not_now(DeferReason::MissingPrevious));
-    // Another author's header says nothing about this log.
+    // A previous header from another author does not count.
     let mut stranger = Writer::new(A, 2);
     scene.previous = Some(stranger.pay(20).entry.verified_header());
     assert_eq!(scene.judge(), not_now(DeferReason::MissingPrevious));
-    // A header that is named as previous but stands further back: the middle is withheld.
+    // The payment links to sequence 0 but has sequence 2, so the entry between them is missing.
     let skip = |header: &mut Header| {
         let previous = first().claim.id;
         header.position = Position::After { sequence: 2, previous };
@@ -246,7 +249,7 @@ fn no_freeze_and_no_proof() {
     let pair = [40, 41].map(|minor| payer.sign(payer.at(9, 1, 500, minor), b""));
     let scene = Scene::new().knows(&[proof(&pair[0], &pair[1])]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction));
-    // A freeze signed with a stolen key bars nobody, and does not hide the bank's own.
+    // A freeze signed with a revoked key has no effect, and does not mask a later genuine freeze.
     let stolen = freeze_with(author(A, 1), |freeze| freeze.epoch = 3);
     let bound = certificate(A, 2, &[(1, 2)]);
     let mut scene = Scene::granted(|grant| grant.epoch = 2).knows(&[stolen, bound]);
@@ -271,7 +274,7 @@ fn the_checkpoint_decides_what_is_before_it() {
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
     assert_eq!(scene(&total(20)).judge(), accepted);
 
-    // Directly after the frontier an interval starts at the total, neither below nor above.
+    // The first payment after the settled frontier must start exactly at the checkpoint's total.
     let frontier = |total| {
         move |record: &mut hundi_ledger::record::checkpoint::Checkpoint| {
             record.frontier = Some(Frontier { sequence: 0, hash: first().claim.id });
@@ -288,7 +291,7 @@ fn the_checkpoint_decides_what_is_before_it() {
     });
     none.previous = None;
     assert_eq!(none.judge(), refuse(RefusedContradiction), "a serial that is new starts at 0");
-    // A serial that the frontier has left behind is closed, whatever its own total.
+    // Once the checkpoint lists a higher grant serial, the lower one is closed, whatever its total.
     let left = scene(&|record| {
         frontier(20)(record);
         let mut both = record.live.to_vec();
@@ -311,8 +314,8 @@ fn the_checkpoint_decides_what_is_before_it() {
     assert_eq!(named.judge(), not_now(DeferReason::Decided));
 }
 
-/// Whatever order checkpoints come in, the newest that is held counts: an offer with an old one
-/// opens nothing that the bank has decided since.
+/// The newest checkpoint applies, in any arrival order. Sending an older one with a payment cannot
+/// reopen entries that the bank has since decided.
 #[test]
 fn a_stale_checkpoint_opens_nothing_again() {
     let payer = Writer::new(A, 1);
@@ -327,7 +330,7 @@ fn a_stale_checkpoint_opens_nothing_again() {
         }
         assert_eq!(scene.judge(), not_now(DeferReason::Decided));
     }
-    // Who holds only the old one judges by that, and says so.
+    // A payee that holds only the old checkpoint accepts, and reports that checkpoint's number.
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
     assert_eq!(Scene::new().knows(&[old]).judge(), accepted);
 }
@@ -339,7 +342,7 @@ fn sequence_and_window() {
     let narrow = |grant: &mut Grant| grant.carry_to = 0;
     let mut payer = Scene::new().payer;
     let mut scene = Scene::granted(narrow);
-    // The enrolment grant counts as well: the highest that is held.
+    // The highest `carry_to` of any held grant applies, here that of the enrolment grant.
     assert_eq!(scene.judge(), ACCEPT);
     scene.node = Node::with(&[certificate(A, 1, &[]), grant_with(payer.id, 1, narrow)]);
     assert_eq!(scene.judge(), not_now(DeferReason::BeyondWindow));
@@ -350,7 +353,7 @@ fn sequence_and_window() {
     let scene = |grant: fn(&mut Grant)| Scene::granted(grant).after(10);
     assert_eq!(scene(|_| {}).judge(), not_now(DeferReason::TooManyUnsettled), "ten before it");
     assert_eq!(scene(|grant| grant.unsettled_max = 11).judge(), ACCEPT);
-    // What a checkpoint names as settled is not unsettled.
+    // An entry that a checkpoint lists as settled does not count towards `unsettled_max`.
     let settled = payer.pay(1);
     let cp = checkpoint_with(payer.id, 1, |record| {
         record.names = names(&[(&settled.claim, Outcome::Settled)]);
@@ -385,7 +388,7 @@ fn amounts_and_the_penalty() {
         scene.node = Scene::granted(wide).node;
         assert_eq!(scene.judge(), expected, "{minor} of 1,000 with one unsettled");
     }
-    // limit × max(10 − n, 3) / 10 down to its floor.
+    // After n unsettled payments, the maximum amount is limit × max(10 − n, 3) / 10.
     for (before, cap) in [(1, 900), (2, 800), (6, 400), (7, 300), (8, 300), (9, 300)] {
         for (minor, expected) in [(cap, ACCEPT), (cap + 1, not_now(DeferReason::Penalty))] {
             let mut scene = Scene::granted(wide).after(before);
@@ -412,7 +415,7 @@ fn the_policy_of_the_grant() {
     assert_eq!(allow(vec![payee()], vec![0, 4]), ACCEPT);
     assert_eq!(allow(vec![author(A, PAYEE)], vec![]), refuse(RefusedTerms), "another bank's");
     assert_eq!(allow(vec![], vec![1, 4]), refuse(RefusedTerms));
-    // Under a bearer grant only payments are valid.
+    // A bearer grant allows only payments, so a refund is refused.
     let mut scene = Scene::granted(|grant| grant.flags = FLAG_BEARER)
         .header(|header| header.kind = Kind::REFUND)
         .expects(Expected::Original { currency: inr(), unreturned: amount(50) });
@@ -468,7 +471,7 @@ fn refunds() {
 
 #[test]
 fn a_lying_bulletin_does_not_make_a_payee_claim_to_know_freezes() {
-    // Signed with a key that a later certificate bounds to an earlier epoch.
+    // This bulletin is from epoch 90, but certificate 2 revokes its signing key after epoch 1.
     let lie = bulletin_with(A, 90, START + 60, |_| {});
     let scene = Scene::new().knows(&[lie, certificate(A, 2, &[(1, 1)])]);
     assert_eq!(scene.judge(), ACCEPT);
@@ -486,10 +489,11 @@ fn the_payer_does_not_sign_what_nobody_would_accept() {
     assert_eq!(spend(&node, &log, 401), Err(SpendError::Cap { cap: amount(400) }));
     assert_eq!(spend(&node, &log, 1_001), Err(SpendError::Limit { left: amount(1_000) }));
     assert_eq!(spend(&Node::default(), &log, 1), Err(SpendError::NoGrant));
-    // A grant for later numbers is not one for this log.
+    // A grant that starts at a later sequence number cannot be used yet.
     let later = Scene::granted(|grant| grant.first_sequence = 1).node;
     assert_eq!(spend(&later, &log, 1), Err(SpendError::NoGrant));
-    // The bank knows entries of this key that this log does not: a restored backup.
+    // After a backup restore, the checkpoint covers entries that the local log lacks, so spending
+    // is blocked.
     let behind = |change: fn(&mut hundi_ledger::record::checkpoint::Checkpoint)| {
         let mut node = Scene::new().node;
         node.take(&checkpoint_with(payer.id, 1, change)).unwrap();
@@ -505,7 +509,7 @@ fn the_payer_does_not_sign_what_nobody_would_accept() {
         record.names = names(&[(&first().claim, Outcome::Settled)]);
     };
     assert_eq!(behind(named), Err(SpendError::Barred));
-    // So does the mesh.
+    // Spending is also blocked if the replica holds an own entry that the local log lacks.
     let mut node = Scene::new().node;
     node.take(&first().bytes).unwrap();
     assert_eq!(spend(&node, &log, 1), Err(SpendError::Barred));
@@ -513,7 +517,7 @@ fn the_payer_does_not_sign_what_nobody_would_accept() {
     assert_eq!(spend(&node, &log, 1), Err(SpendError::Barred));
 }
 
-/// What the payer's world looks like.
+/// Generated parameters of a payer: grant terms, payment history, checkpoint and clocks.
 #[derive(Clone, Debug)]
 struct Plan {
     payments: Vec<(u64, bool)>,

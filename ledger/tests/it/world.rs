@@ -1,6 +1,5 @@
-//! A small world for the laws: a network of two banks with several certificates each, authors with
-//! deterministic keys, one function per record that fills in what a test does not care about, a
-//! node (a replica with its shelf in memory), and dice, so that a whole world follows from a seed.
+//! Shared test fixtures: a network of two banks, authors with deterministic keys, record builders
+//! with defaults, an in-memory node and a seeded PRNG.
 
 use hundi_ledger::body::{Payment, Plaintext};
 use hundi_ledger::codec::{List, Text};
@@ -24,38 +23,38 @@ use hundi_ledger::trust::VerifiedItem;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
-/// When bank time starts.
+/// Start of bank time in the test network, in Unix seconds.
 pub(crate) const START: u32 = 1_700_000_000;
-/// Seconds per epoch.
+/// Length of a bank epoch, in seconds.
 pub(crate) const EPOCH: u32 = 3_600;
-/// The first bank.
+/// Number of the first test bank.
 pub(crate) const A: BankNumber = BankNumber(1);
-/// The second bank.
+/// Number of the second test bank.
 pub(crate) const B: BankNumber = BankNumber(2);
-/// A moment within every grant that a test does not change.
+/// A time at which every default grant is valid, in Unix seconds.
 pub(crate) const NOW: u32 = START + 100;
 
-/// A key from its name.
+/// Derives a deterministic signing key from a name.
 pub(crate) fn key(name: &str) -> SecretKey {
     SecretKey::from_seed(blake3::hash(name.as_bytes()).as_bytes())
 }
 
-/// The root of a bank.
+/// Returns a bank's root signing key.
 pub(crate) fn root(bank: BankNumber) -> SecretKey {
     key(&format!("root {bank}"))
 }
 
-/// The online key that a certificate of a bank names.
+/// Returns the online signing key that a bank's numbered certificate authorises.
 pub(crate) fn online(bank: BankNumber, certificate: u16) -> SecretKey {
     key(&format!("online {bank} {certificate}"))
 }
 
-/// The key of the author with that number.
+/// Returns the signing key of test author `number`.
 pub(crate) fn author_key(number: u32) -> SecretKey {
     key(&format!("author {number}"))
 }
 
-/// The author with that number at a bank.
+/// Returns the id of test author `number` at `bank`.
 pub(crate) fn author(bank: BankNumber, number: u32) -> AuthorId {
     AuthorId { bank, key: author_key(number).public() }
 }
@@ -68,7 +67,7 @@ pub(crate) fn inr() -> Currency {
     Currency::new("INR").unwrap()
 }
 
-/// The network of a name: names tell networks apart.
+/// Builds a network of banks A and B. Different names give different network ids.
 pub(crate) fn network_named(name: &str) -> Network {
     let bank = |number| Bank {
         number,
@@ -87,11 +86,12 @@ pub(crate) fn network_named(name: &str) -> Network {
 
 thread_local! {
     static NETWORK: Network = network_named("Laws");
-    /// Entries, proofs and receipts that have verified: no replica can change that verdict.
+    /// Cache of verified entries, proofs and receipts, whose validity does not depend on replica
+    /// state.
     static VERIFIED: RefCell<HashMap<Vec<u8>, VerifiedItem>> = RefCell::new(HashMap::new());
 }
 
-/// The network of most tests.
+/// Returns the default test network.
 pub(crate) fn network() -> Network {
     NETWORK.with(Clone::clone)
 }
@@ -109,7 +109,8 @@ pub(crate) fn signed<T: Record>(
     wrap(sign(&id(), record, key).unwrap().into_inner()).encode()
 }
 
-/// A certificate with both roles and bounds on earlier ones.
+/// Returns an encoded certificate with both roles. `bounds` lists earlier certificates as (number,
+/// last valid epoch).
 pub(crate) fn certificate(bank: BankNumber, number: u16, bounds: &[(u16, u32)]) -> Vec<u8> {
     certificate_with(bank, number, bounds, |_| {})
 }
@@ -139,7 +140,8 @@ pub(crate) fn certificate_with(
     signed(record, &root(bank), Item::Certificate)
 }
 
-/// A grant of serial 0 that lives for ever, or of another serial with a limit of 1,000 and a day.
+/// Returns a default grant. Serial 0 is a non-expiring enrolment grant; any other has a limit of
+/// 1,000 and is valid for one day.
 pub(crate) fn grant_record(author: AuthorId, serial: u16) -> Grant {
     let enrolment = serial == 0;
     Grant {
@@ -183,7 +185,8 @@ pub(crate) fn grant_with(
     signed(record, &key, Item::Grant)
 }
 
-/// A checkpoint of that number that has decided nothing and carries as far as a grant does.
+/// Returns an encoded checkpoint, edited by `change`. By default it decides no entries and has the
+/// same carry window as a default grant.
 pub(crate) fn checkpoint_with(
     author: AuthorId,
     number: u32,
@@ -206,7 +209,8 @@ pub(crate) fn checkpoint_with(
     signed(record, &key, Item::Checkpoint)
 }
 
-/// A checkpoint whose frontier is `last`, with the total of its serial, and a full window.
+/// Returns an encoded checkpoint that settles all entries up to `last`, with the maximum carry
+/// window.
 pub(crate) fn checkpoint_at(author: AuthorId, number: u32, last: &Claim) -> Vec<u8> {
     checkpoint_with(author, number, |record| {
         record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
@@ -220,7 +224,8 @@ pub(crate) fn live(serial: u16, total: u64) -> List<LiveGrant, 17> {
     List::new(vec![one]).unwrap()
 }
 
-/// Names of `claims` under the salt that [`checkpoint_with`] uses.
+/// Builds a checkpoint's sorted list of entry outcomes, using the default salt of
+/// [`checkpoint_with`].
 pub(crate) fn names(claims: &[(&Claim, Outcome)]) -> List<Name, 512> {
     let name = |(claim, outcome): &(&Claim, Outcome)| Name {
         sequence: claim.sequence(),
@@ -241,7 +246,7 @@ pub(crate) fn freeze_with(author: AuthorId, change: impl FnOnce(&mut Freeze)) ->
     signed(record, &key, Item::Freeze)
 }
 
-/// A bulletin of an epoch at that time, over no freezes.
+/// Returns an encoded bulletin, edited by `change`. By default its freeze list is empty.
 pub(crate) fn bulletin_with(
     bank: BankNumber,
     epoch: u32,
@@ -263,7 +268,7 @@ pub(crate) fn bulletin_with(
     signed(record, &key, Item::Bulletin)
 }
 
-/// A receipt that seals nothing anybody reads: enough for whoever carries it.
+/// Returns a signed receipt with dummy ciphertext, which is enough for relaying tests.
 pub(crate) fn receipt(signer: AuthorId, number: u32, content: u8) -> Vec<u8> {
     let record = Receipt {
         version: VERSION,
@@ -277,16 +282,16 @@ pub(crate) fn receipt(signer: AuthorId, number: u32, content: u8) -> Vec<u8> {
     signed(record, &author_key(number), Item::Receipt)
 }
 
-/// An author that signs whatever it is told to.
+/// A test author that signs any header, including contradicting ones.
 #[derive(Clone)]
 pub(crate) struct Writer {
     pub(crate) id: AuthorId,
     number: u32,
-    /// What the last header claims, from which [`Writer::pay`] goes on.
+    /// The last appended entry, from which [`Writer::pay`] continues the log.
     pub(crate) last: Option<Claim>,
 }
 
-/// A signed entry as an item, and what it claims.
+/// A signed test entry, with its encoding and its header summary.
 #[derive(Clone)]
 pub(crate) struct Written {
     pub(crate) bytes: Vec<u8>,
@@ -299,7 +304,7 @@ impl Writer {
         Self { id: author(bank, number), number, last: None }
     }
 
-    /// The header that honestly follows the last one.
+    /// Returns the header that correctly continues the log.
     pub(crate) fn next(&self, kind: Kind, serial: u16, minor: u64) -> Header {
         let same = self.last.filter(|last| last.serial.0 == serial);
         let start = same.map_or(0, |last| last.spent_total.minor());
@@ -320,7 +325,7 @@ impl Writer {
         }
     }
 
-    /// Signs a header over `body`.
+    /// Signs an entry with this header and body, without appending it to the log.
     pub(crate) fn sign(&self, mut header: Header, body: &[u8]) -> Written {
         header.body_hash = body_hash(&id(), body);
         let entry = Entry::sign(&id(), header, body.to_vec(), &author_key(self.number)).unwrap();
@@ -328,19 +333,20 @@ impl Writer {
         Written { bytes, claim: entry.claim(), entry }
     }
 
-    /// The next payment under serial 1.
+    /// Appends a payment of `minor` units under grant serial 1.
     pub(crate) fn pay(&mut self, minor: u64) -> Written {
         self.append(Kind::PAYMENT, 1, minor, b"")
     }
 
-    /// The next entry, appended.
+    /// Signs the next entry and appends it to the log.
     pub(crate) fn append(&mut self, kind: Kind, serial: u16, minor: u64, body: &[u8]) -> Written {
         let written = self.sign(self.next(kind, serial, minor), body);
         self.last = Some(written.claim);
         written
     }
 
-    /// A header anywhere: `previous` of a made-up hash.
+    /// Returns a payment header at any sequence number and starting total, with a dummy previous
+    /// hash.
     pub(crate) fn at(&self, sequence: u32, serial: u16, from: u64, minor: u64) -> Header {
         let position = match sequence {
             0 => Position::First,
@@ -351,13 +357,13 @@ impl Writer {
     }
 }
 
-/// The proof that two entries make.
+/// Returns the encoded double-spend proof for two contradicting entries.
 pub(crate) fn proof(a: &Written, b: &Written) -> Vec<u8> {
     let proof = Proof::new(&id(), &a.entry.verified_header(), &b.entry.verified_header()).unwrap();
     Item::Proof(proof.into_inner()).encode()
 }
 
-/// The plaintext of a payment to `payee`.
+/// Returns a minimal payment plaintext addressed to `payee`.
 pub(crate) fn plaintext(payee: AuthorId) -> Plaintext {
     Plaintext::Payment(Payment {
         payee,
@@ -369,7 +375,7 @@ pub(crate) fn plaintext(payee: AuthorId) -> Plaintext {
     })
 }
 
-/// Stored items in memory.
+/// An in-memory item store.
 #[derive(Clone, Default)]
 pub(crate) struct MemoryShelf(pub(crate) BTreeMap<Key, Vec<u8>>);
 
@@ -383,7 +389,7 @@ impl Shelf for MemoryShelf {
     }
 }
 
-/// A replica with its shelf.
+/// A replica with its in-memory item store.
 #[derive(Clone)]
 pub(crate) struct Node {
     pub(crate) replica: Replica,
@@ -398,7 +404,7 @@ impl Default for Node {
 }
 
 impl Node {
-    /// A node that has taken these items.
+    /// Creates a node and applies `items` to it in order.
     pub(crate) fn with(items: &[Vec<u8>]) -> Self {
         let mut node = Self::default();
         for item in items {
@@ -407,7 +413,8 @@ impl Node {
         node
     }
 
-    /// Takes encoded bytes the way a driver does: decode, verify, apply, store.
+    /// Decodes, verifies, applies and stores an item. Returns `None` if decoding or verification
+    /// fails.
     pub(crate) fn apply(&mut self, bytes: &[u8]) -> Option<Applied> {
         let cached = VERIFIED.with_borrow(|cache| cache.get(bytes).cloned());
         let item = match cached {
@@ -434,12 +441,13 @@ impl Node {
         Some(applied)
     }
 
-    /// [`Node::apply`], told as a status; none when the bytes do not verify.
+    /// Calls [`Node::apply`] and returns only the status, or `None` if the item is invalid.
     pub(crate) fn take(&mut self, bytes: &[u8]) -> Option<Status> {
         self.apply(bytes).map(|applied| applied.status)
     }
 
-    /// Everything held, records before entries, cached items last.
+    /// Returns all stored items in dependency order: bank records, proofs, entries, then cached
+    /// items.
     pub(crate) fn items(&self) -> Vec<Vec<u8>> {
         let rank = |key: &Key| match key {
             Key::Certificate(..) => 0,
@@ -459,7 +467,7 @@ impl Node {
         held.into_iter().map(|(_, item)| item.clone()).collect()
     }
 
-    /// Applies all that another node holds, records before entries.
+    /// Applies all items of `other` in dependency order.
     pub(crate) fn merge(&mut self, other: &Node) {
         for item in other.items() {
             self.take(&item);
@@ -470,24 +478,24 @@ impl Node {
         self.replica.digest()
     }
 
-    /// What is held of an author.
+    /// Returns an author's state, loading it from the item store if necessary.
     pub(crate) fn author(&self, author: &AuthorId) -> Option<&Author> {
         self.replica.author(author, &self.shelf)
     }
 
-    /// Whether the author is proven here.
+    /// Returns whether this node holds a double-spend proof against the author.
     pub(crate) fn proven(&self, author: &AuthorId) -> bool {
         self.replica.is_proven(author)
     }
 
-    /// The sequence numbers of an author's core entries.
+    /// Returns the sequence numbers of an author's entries in the replicated core set.
     pub(crate) fn core(&self, author: &AuthorId) -> Vec<u32> {
         let known = self.author(author);
         known.map_or(vec![], |known| known.entries().map(Claim::sequence).collect())
     }
 }
 
-/// Dice that follow from a seed (SplitMix64).
+/// A seeded PRNG (SplitMix64).
 pub(crate) struct SeededRng(pub(crate) u64);
 
 impl SeededRng {
@@ -499,17 +507,17 @@ impl SeededRng {
         z ^ (z >> 31)
     }
 
-    /// A number below `end`.
+    /// Returns a random number in `0..end`.
     pub(crate) fn below(&mut self, end: u64) -> u64 {
         self.roll() % end
     }
 
-    /// True once in `of` times.
+    /// Returns `true` with probability `1 / of`.
     pub(crate) fn one_in(&mut self, of: u64) -> bool {
         self.below(of) == 0
     }
 
-    /// The values in another order.
+    /// Shuffles `values` in place (Fisher-Yates).
     pub(crate) fn shuffle<T>(&mut self, values: &mut [T]) {
         for at in (1..values.len()).rev() {
             let other = self.below(at as u64 + 1) as usize;

@@ -1,5 +1,6 @@
-//! Measures the node's peak resident memory while it downloads 10,000 authors, each with two grants
-//! and an unsettled payment, and again after a restart. A relay daemon serves the records.
+//! Measures the node's peak resident memory while it downloads the records of 10,000 payers, each
+//! with two spending grants and an unsettled payment, and again after a restart. A relay daemon
+//! serves the records.
 //!
 //! `cargo run --profile android -p hundi-android --example memory`
 
@@ -58,7 +59,7 @@ fn phone(label: &str, settings: &str) -> Result<()> {
     Ok(())
 }
 
-/// Starts the relay, with the three routes that a phone needs. Returns its origin.
+/// Starts the relay with the three HTTP routes that a phone needs, and returns its origin URL.
 async fn serve(store: &Path) -> Result<String> {
     let issuer = Arc::new(Issuer::new("memory"));
     let config = Config {

@@ -13,12 +13,12 @@ use serde_json::{Value, json};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::runtime::{Builder, Runtime};
 
-/// One phone. Its methods block, so they must not be called from async code.
+/// One instance of the app's node. Its methods block, so they must not be called from async code.
 #[derive(Default)]
 pub struct App {
     shared: Arc<Shared>,
     running: OnceLock<(Runtime, Arc<Node>)>,
-    /// Why the last start failed. Locked during a start.
+    /// The error of the last failed start. The lock is held while the node starts.
     failure: Mutex<Option<Refusal>>,
 }
 
@@ -36,14 +36,15 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl App {
-    /// Starts the node, unless it is running, and returns whether it is. `org.hundi.Native`
-    /// describes the arguments.
+    /// Starts the node if necessary, and returns whether it is running. The Java class
+    /// `org.hundi.Native` documents the arguments.
     pub fn start(&self, settings: &str, data_key: &[u8]) -> bool {
         let mut failure = lock(&self.failure);
         if self.running.get().is_none() {
             *failure = self.try_start(settings, data_key).err();
         }
-        // The page names the cause. The alarms that follow must not count as missed.
+        // The UI already reports a failed start, so do not also count later wake-up alarms as
+        // missed.
         if let (Some(_), Ok(Settings { dir, .. })) = (&*failure, serde_json::from_str(settings)) {
             let mut incidents = Incidents::load(&dir, system_s());
             if incidents.forget_alarm() {
@@ -65,13 +66,13 @@ impl App {
         Ok(())
     }
 
-    /// Handles `{id, path, body}`, and returns `{id, answer}` or `{id, refused}`.
+    /// Handles a JSON request `{id, path, body}`, and returns `{id, answer}` or `{id, refused}`.
     pub fn call(&self, message: &str) -> String {
         let message: Value = serde_json::from_str(message).unwrap_or_default();
         let response = match self.dispatch(&message) {
             Ok(answer) => json!({ "id": message["id"], "answer": answer }),
             Err(mut refused) => {
-                // The page's convention for an unknown outcome.
+                // The web UI interprets status 0 as "no response, outcome unknown".
                 if refused.problem.code.as_deref() == Some(UNREACHABLE) {
                     refused.problem.status = 0;
                 }
@@ -92,23 +93,24 @@ impl App {
         run(runtime, async move { node.handle(&path, body).await })?
     }
 
-    /// Waits for the next event.
+    /// Blocks until there is an event for Java, and returns it as JSON.
     pub fn next_event(&self) -> String {
         self.shared.events.next().to_string()
     }
 
-    /// Answers an NFC command APDU.
+    /// Returns the response to an NFC command APDU.
     pub fn apdu(&self, command: &[u8]) -> Vec<u8> {
         lock(&self.shared.tag).respond(command)
     }
 
-    /// The queues of the Bluetooth driver.
+    /// Returns the Bluetooth driver's command and event queues.
     pub fn radio(&self) -> &Host {
         &self.shared.radio
     }
 }
 
-/// Runs `work` on the runtime's threads: Java's have small stacks.
+/// Runs `work` on a runtime thread and blocks for the result, because Java's threads have small
+/// stacks.
 fn run<T: Send + 'static>(
     runtime: &Runtime,
     work: impl Future<Output = T> + Send + 'static,

@@ -1,4 +1,5 @@
-//! Work that continues while the wallet is closed: notifications, and reports to the bank.
+//! Background tasks that continue while the wallet UI is closed: notifications, and integrity and
+//! crash reports to the bank.
 
 use crate::app::lock;
 use crate::device::Device;
@@ -16,33 +17,34 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Interval of the check for a new bank connection or changed facts.
+/// Interval between checks for a new bank connection or changed platform state.
 const TICK: Duration = Duration::from_secs(1);
 /// Interval between polls of the bank while the phone is awake.
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
-/// Seconds before a refused crash report is repeated, or an unchanged integrity report on a link
-/// that saves data.
+/// Seconds before retrying a rejected crash report. In data-saving mode, also the minimum interval
+/// between identical integrity reports.
 const REPORT_EVERY_S: u32 = 6 * 3_600;
-/// How far each poll of the account overlaps the last one, for slow commits and unequal clocks.
+/// Overlap between consecutive account polls, in seconds, to allow for slow commits and clock skew.
 const POLL_OVERLAP_S: u64 = 15 * 60;
 
 pub(crate) struct Background {
     state: Mutex<State>,
-    /// The earliest time for the next integrity report: the bank orders them by whole seconds.
+    /// The earliest time for the next integrity report. Reports are sent at least a second apart,
+    /// because the bank orders them by whole seconds.
     next_report: tokio::sync::Mutex<Instant>,
-    /// Locked during a poll.
+    /// Bank polling state. The lock is held during a poll.
     polls: tokio::sync::Mutex<Polls>,
 }
 
 #[derive(Default)]
 struct Polls {
     started: Option<Instant>,
-    /// When the bank last refused a crash report, as an older gateway does, in Unix seconds.
+    /// When the bank last rejected a crash report, in Unix seconds. Older gateways reject them all.
     refused: Option<u32>,
 }
 
 struct State {
-    /// IDs of the notices that were shown, by a notification or by the page.
+    /// IDs of the notices already shown, as a notification or in the wallet UI.
     seen: HashSet<String>,
     /// Online activity before this Unix time needs no notification.
     since: u64,
@@ -66,7 +68,7 @@ impl Background {
         lock(&self.state).since = now.into();
     }
 
-    /// The bank's decision on the last integrity report, or null.
+    /// Returns the bank's decision on the last device integrity report, or null.
     pub(crate) fn integrity_decision(&self) -> Value {
         lock(&self.state).decision.clone()
     }
@@ -78,7 +80,7 @@ impl Background {
     }
 }
 
-/// Starts the tasks, which end with the daemon.
+/// Spawns the background tasks, which stop when the daemon does.
 pub(crate) async fn start(node: &Arc<Node>, device: &Arc<Device>, listener: Listener) {
     device.background.unseen(offline_notices(device).await);
     let (node, device) = (Arc::clone(node), Arc::clone(device));
@@ -102,7 +104,7 @@ async fn follow_payments(node: &Node, device: &Device, mut listener: Listener) {
     }
 }
 
-/// Has the next alarm moved when payments arrive or leave, and reports a broken radio.
+/// Reschedules the wake-up alarm when the pending payments change, and records Bluetooth failures.
 async fn follow_work(node: &Node, device: &Device) {
     let (mut last_work, mut last_failures) = (rounds::work(device).await, Vec::new());
     loop {
@@ -127,10 +129,11 @@ async fn follow_work(node: &Node, device: &Device) {
 
 async fn follow_bank(node: &Node, device: &Device) {
     let (mut last_report, mut polled, mut checked) = (None, Instant::now(), Instant::now());
-    // The report that the bank last accepted, and when.
+    // The last integrity report that the bank accepted, with its Unix time.
     let mut accepted: Option<(Option<String>, u32)> = None;
     loop {
-        // None while offline, so each connection reports again and learns of a changed policy.
+        // `None` while offline, so that each new connection resends the report and picks up any
+        // policy change.
         let report = node.facts().integrity_report().filter(|_| device.bank.is_online());
         let is_changed = report != last_report;
         if report.is_some() && (is_changed || polled.elapsed() >= POLL_INTERVAL) {
@@ -150,8 +153,8 @@ async fn follow_bank(node: &Node, device: &Device) {
     }
 }
 
-/// Keeps a long poll open while the wallet is closed, because somebody waits for each approval.
-/// A link that saves data polls once per connection instead.
+/// Long-polls for family notices while the wallet is closed, because a spender may be waiting for
+/// approval. In data-saving mode, polls once per connection instead.
 async fn follow_family(node: &Node, device: &Device) {
     loop {
         let (mut cursor, mut pause) = (None, TICK);
@@ -166,7 +169,8 @@ async fn follow_family(node: &Node, device: &Device) {
     }
 }
 
-/// Shows new notices about delegates and minors. Returns the next cursor, if the customer has any.
+/// Fetches and shows new notices about spending by delegates and minors. Returns the next poll's
+/// cursor, if there is one.
 pub(crate) async fn poll_family(
     node: &Node,
     device: &Device,
@@ -182,7 +186,7 @@ pub(crate) async fn poll_family(
     view["cursor"].as_str().map(str::to_owned)
 }
 
-/// Sends the integrity signals. Returns whether the bank accepted the report.
+/// Sends the device integrity report, and returns whether the bank accepted it.
 pub(crate) async fn report_integrity(node: &Node, device: &Device) -> bool {
     let mut next_report = device.background.next_report.lock().await;
     sleep_until(*next_report).await;
@@ -197,7 +201,8 @@ async fn offline_notices(device: &Device) -> Vec<Notice> {
     history.await.map(|it| notifications::of_history(&it)).unwrap_or_default()
 }
 
-/// Polls the account and sends a crash report that is due, unless a poll has begun after `since`.
+/// Polls the account and sends any due crash report. Does nothing if another poll began after
+/// `since`.
 pub(crate) async fn poll_bank(node: &Node, device: &Device, since: Instant) {
     let mut polls = device.background.polls.lock().await;
     if polls.started.is_some_and(|started| started > since) {
@@ -217,7 +222,8 @@ pub(crate) async fn poll_bank(node: &Node, device: &Device, since: Instant) {
     }
 }
 
-/// Looks for online payments, deposits and requests, which the mesh does not carry.
+/// Polls the bank for online payments, deposits and payment requests, which the mesh does not
+/// carry.
 async fn poll_account(node: &Node, device: &Device) {
     if node.facts().foreground || !Preferences::load(&node.settings.dir).wants_any() {
         return;
@@ -241,7 +247,7 @@ async fn poll_account(node: &Node, device: &Device) {
 
 fn notify(node: &Node, device: &Device, notices: Vec<Notice>) {
     let unseen = device.background.unseen(notices);
-    // An open wallet announces them itself.
+    // In the foreground, the wallet UI shows these notices itself.
     if !node.facts().foreground {
         let preferences = Preferences::load(&node.settings.dir);
         for event in unseen.iter().rev().filter_map(|notice| notice.event(&preferences)) {

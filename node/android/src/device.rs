@@ -1,4 +1,4 @@
-//! The running daemon of a phone that has keys.
+//! The running daemon, bank link and wallet API of a phone that has device keys.
 
 use crate::background::Background;
 use crate::node::Node;
@@ -12,11 +12,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::task::JoinHandle;
 
-/// Links served at once: a market has some dozens of phones on one Wi-Fi network.
+/// Maximum number of concurrent peer links. A market may have dozens of phones on one Wi-Fi
+/// network.
 const LINKS_MAX: usize = 32;
-/// Authors kept in memory; the rest are read from the store.
+/// Maximum number of authors (payers) whose records stay in memory. The rest are read from the
+/// store.
 const RESIDENT_AUTHORS_MAX: usize = 1_024;
-/// Cache of the store's index.
+/// Size of the store's index cache, in bytes.
 const INDEX_CACHE_BYTES: u64 = 2 << 20;
 
 pub(crate) struct Device {
@@ -68,7 +70,7 @@ impl Device {
         Ok((Self { daemon, bank, api, background, task }, listener))
     }
 
-    /// False once its store has failed, as on a full disk.
+    /// Returns whether the daemon is running. It stops if its store fails, such as on a full disk.
     pub(crate) fn is_running(&self) -> bool {
         !self.task.is_finished()
     }

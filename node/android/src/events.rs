@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, PoisonError};
 
-/// More than Android shows of one app. Beyond it, the oldest event is dropped.
+/// Queue capacity, beyond which the oldest event is dropped. It exceeds the number of notifications
+/// that Android shows per app.
 const EVENTS_MAX: usize = 64;
 
 #[derive(Default)]
@@ -14,7 +15,7 @@ pub(crate) struct Events {
 }
 
 impl Events {
-    /// Adds an event, unless an equal one is waiting.
+    /// Enqueues an event, unless an identical one is already queued.
     pub(crate) fn push(&self, event: Value) {
         let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         if !queue.contains(&event) {
@@ -26,12 +27,13 @@ impl Events {
         self.filled.notify_one();
     }
 
-    /// Asks the page to reload its state.
+    /// Asks the wallet UI to reload its state.
     pub(crate) fn refresh_page(&self) {
         self.push(json!({ "news": true }));
     }
 
-    /// Asks Java to report the platform's facts, whose answer sets the next alarm.
+    /// Asks Java to report the platform state. The response to that report sets the next wake-up
+    /// alarm.
     pub(crate) fn refresh_platform(&self) {
         self.push(json!({ "refresh": true }));
     }

@@ -1,11 +1,12 @@
-//! The wallet's files as the WebView loads them: the shared page, overlaid by the app's own.
+//! Static assets for the WebView: the shared wallet UI, overlaid with Android-specific files.
 
 use hundi_node::pages::{Page, kind, wallet_file};
 use include_dir::include_dir;
 
 static OVERLAY: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/page"));
 
-/// No inline scripts, frames or workers. Besides the bank, only village boxes are contacted.
+/// Content security policy: no inline scripts, frames or workers, and connections only to the bank
+/// and to village hubs (boxes).
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
     img-src 'self' blob:; connect-src 'self' ws://*:4250; worker-src 'none'; base-uri 'none'; \
     form-action 'none'; frame-ancestors 'none'";

@@ -1,5 +1,6 @@
-//! Failures that would otherwise go unnoticed: missed alarms, crashes and a broken radio. They are
-//! shown under Nearby and reported to the bank, without names, amounts or messages.
+//! Tracks failures that would otherwise go unnoticed: missed wake-up alarms, crashes and Bluetooth
+//! failures. They are shown on the Nearby screen and reported to the bank, without names, amounts
+//! or error messages.
 
 use crate::platform::Facts;
 use hundi_node::home::replace_private;
@@ -11,26 +12,28 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 const FILE: &str = "incidents.json";
-/// A dying process appends the source location of its crash here. So does `org.hundi.Crashes`.
+/// File to which the panic hook and `org.hundi.Crashes` append the source location of a crash.
 const CRASHES_FILE: &str = "crashes";
-/// How late an alarm must be to count as missed.
+/// Delay after which a wake-up alarm counts as missed, in seconds.
 const LATE_S: u64 = 30 * 60;
-/// The threshold without the battery exemption, when alarms are inexact and rate-limited by Doze.
+/// Replaces [`LATE_S`] if the app is not exempt from battery optimisation, because Doze then delays
+/// and rate-limits alarms.
 const INEXACT_LATE_S: u64 = 2 * 3_600;
-/// How long Android may take to announce a boot, once the phone is unlocked.
+/// Time allowed for Android's boot broadcast to arrive after the phone is unlocked, in seconds.
 const BOOT_WAIT_S: u64 = 5 * 60;
-/// How long an incident is shown, unless the owner dismisses it.
+/// How long an incident is shown unless the user dismisses it, in seconds.
 const SHOWN_S: u32 = 7 * DAY_S;
 const DAY_S: u32 = 86_400;
 const UNREPORTED_MAX: usize = 50;
 
-// The reasons of Android's `ApplicationExitInfo`. Java crashes are recorded as they happen.
+// Reason codes of Android's `ApplicationExitInfo`. Java crashes are omitted, because they are
+// recorded when they happen.
 const NATIVE_CRASH: u32 = 5;
 const NOT_RESPONDING: u32 = 6;
-/// A signal, low memory, excessive use of resources, and "other".
+/// Exit reasons that count as a kill: signal, low memory, excessive resource usage and "other".
 const KILLED: [u32; 4] = [2, 3, 9, 13];
 
-/// One of Android's records of how the process ended.
+/// A past exit of the app's process, from Android's `ApplicationExitInfo`.
 #[derive(Clone, Copy, Debug, Deserialize)]
 pub(crate) struct Exit {
     at_ms: u64,
@@ -40,17 +43,19 @@ pub(crate) struct Exit {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Incidents {
-    /// The pending alarm: the number of the boot, and minutes since then.
+    /// The pending wake-up alarm: the boot count, and the due time in minutes since boot.
     alarm: Option<(u32, u64)>,
-    /// The boot in which the app was first started late, and when, unless Android announces it.
+    /// Boot count and uptime in seconds when the app first started long after a reboot. Counts as a
+    /// missed alarm unless the boot broadcast follows.
     late_start: Option<(u32, u64)>,
-    /// The times of the exits that have been counted.
+    /// Timestamps of the process exits already counted, in milliseconds.
     exits_ms: Vec<u64>,
-    /// Whether a panic left its source location, so that Android's record is a duplicate.
+    /// Whether the panic hook recorded a crash, in which case Android's native crash record is a
+    /// duplicate.
     has_location: bool,
-    /// When each problem that is shown last occurred, in Unix seconds.
+    /// The last occurrence of each user-visible problem, in Unix seconds.
     shown: BTreeMap<String, u32>,
-    /// When each lasting failure was last added to the report.
+    /// When each persistent failure was last queued for reporting, in Unix seconds.
     noted: BTreeMap<String, u32>,
     unreported: Vec<String>,
     visits: u8,
@@ -74,14 +79,14 @@ impl Incidents {
         incidents
     }
 
-    /// Returns whether it succeeded. If not, as on a full disk, the file is removed: its outdated
-    /// alarm would count as missed.
+    /// Persists the state, and returns whether it succeeded. On failure, such as a full disk,
+    /// removes the file, because its outdated alarm would count as missed.
     pub(crate) fn store(&self, dir: &Path) -> bool {
         let stored = replace_private(&dir.join(FILE), json!(self).to_string().as_bytes());
         stored.inspect_err(|_| drop(fs::remove_file(dir.join(FILE)))).is_ok()
     }
 
-    /// Looks for a missed alarm and for new exits, and records the next alarm.
+    /// Checks for a missed wake-up alarm and new process exits, and records the next alarm.
     pub(crate) fn observe(&mut self, facts: &Facts, wake_in_s: u64, now: u32) {
         let allowed_s = if facts.battery_exempt { LATE_S } else { INEXACT_LATE_S };
         let mut is_stopped = facts.service_refused && !facts.foreground;
@@ -94,7 +99,8 @@ impl Incidents {
             }
             _ => {}
         }
-        // Android announces a boot only after the first unlock, which may be hours later.
+        // Android sends the boot broadcast only after the first unlock, which may be hours after
+        // boot.
         self.late_start.take_if(|(boot, _)| facts.started_by_boot || *boot != facts.boot);
         is_stopped |=
             self.late_start.take_if(|(_, at_s)| facts.uptime_s > *at_s + BOOT_WAIT_S).is_some();
@@ -119,7 +125,8 @@ impl Incidents {
         self.has_location = false;
     }
 
-    /// Stops watching for missed alarms while there is no wallet to wake. Returns whether it was.
+    /// Clears the pending alarm, so that it cannot count as missed while no wallet is running.
+    /// Returns whether there was one.
     pub(crate) fn forget_alarm(&mut self) -> bool {
         self.alarm.take().is_some()
     }
@@ -148,7 +155,7 @@ impl Incidents {
         self.visits = self.visits.saturating_add(1);
     }
 
-    /// The problems to show under Nearby.
+    /// Returns the recent problems to show on the Nearby screen.
     pub(crate) fn problems(&self, now: u32) -> Vec<&'static str> {
         let is_shown =
             |it: &&str| self.shown.get(*it).is_some_and(|at| now.abs_diff(*at) < SHOWN_S);
@@ -159,14 +166,14 @@ impl Incidents {
         self.shown.remove(problem);
     }
 
-    /// The report that is due: at once after a failure, and otherwise daily.
+    /// Returns the crash report if one is due: immediately after a failure, and otherwise daily.
     pub(crate) fn report(&self, now: u32) -> Option<Report> {
         let is_daily = self.visits > 0 && now.abs_diff(self.reported_at) >= DAY_S;
         (is_daily || !self.unreported.is_empty())
             .then(|| Report { visits: self.visits, crashes: self.unreported.clone() })
     }
 
-    /// Forgets what the bank has accepted.
+    /// Removes the failures and visits in `report`, after the bank has accepted it.
     pub(crate) fn acknowledge(&mut self, report: &Report, now: u32) {
         self.unreported.drain(..report.crashes.len().min(self.unreported.len()));
         (self.visits, self.reported_at) = (self.visits.saturating_sub(report.visits), now);
@@ -180,7 +187,8 @@ pub(crate) struct Report {
     crashes: Vec<String>,
 }
 
-/// Records the source location of every later panic in `dir`. On Android, a panic ends the process.
+/// Installs a panic hook that records each panic's source location in `dir`. On Android, a panic
+/// terminates the process.
 pub(crate) fn record_panics(dir: PathBuf) {
     let previous = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -191,7 +199,8 @@ pub(crate) fn record_panics(dir: PathBuf) {
     }));
 }
 
-/// Shortens a path to its last two parts, which leaves out the folders of the build machine.
+/// Formats `file:line` with only the last two path components, to omit the build machine's
+/// directories.
 fn place(file: &str, line: u32) -> String {
     let start = file.rmatch_indices('/').nth(1).map_or(0, |(slash, _)| slash + 1);
     format!("{}:{line}", &file[start..])
@@ -207,7 +216,7 @@ mod tests {
 
     #[test]
     fn an_alarm_is_missed_only_if_android_has_no_excuse() {
-        // The alarm is due at 6,000 s. Each case is reported twice, ten minutes apart.
+        // The alarm is due at 6,000 s of uptime. Each case is observed twice, ten minutes apart.
         for (uptime_s, mut first, is_announced, is_missed) in [
             (7_700, json!({ "boot": 1, "battery_exempt": true }), false, false),
             (7_900, json!({ "boot": 1, "battery_exempt": true }), false, true),

@@ -1,5 +1,5 @@
 //! JNI exports for `org.hundi.Native`, which documents them.
-#![allow(unsafe_code)] // Exported names; nothing else here is unsafe.
+#![allow(unsafe_code)] // Needed only for `no_mangle` on the exports.
 
 use crate::node::Settings;
 use crate::{App, files, incidents};

@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 
 const FILE: &str = "keys.v1";
 
-/// The data key is unavailable, or is not the one that encrypted the file.
+/// Error for a data key that is unavailable, or is not the one that encrypted the file.
 #[derive(Debug, thiserror::Error)]
 #[error("Android's Keystore cannot unlock this wallet's keys: restart the phone")]
 pub(crate) struct Locked;

@@ -1,7 +1,8 @@
 //! Native library of the Android app: the daemon, its bank link and the wallet API behind JNI.
 //!
-//! Java reports facts and executes commands; every decision is made here. [`App`] has no JNI types
-//! or globals, so tests run several phones in one process. See `docs/internals/android.md`.
+//! Java reports platform state and executes commands; every decision is made here. [`App`] has no
+//! JNI types or globals, so tests can run several phones in one process. See
+//! `docs/internals/android.md`.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod app;

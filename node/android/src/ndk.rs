@@ -51,7 +51,7 @@ pub(crate) fn start_logging() {
     std::panic::set_hook(Box::new(|panic| tracing::error!("{panic}")));
 }
 
-/// Connects through `network`, whichever network the process is bound to.
+/// Opens a TCP connection over `network`, regardless of the network that the process is bound to.
 pub(crate) async fn connect(network: u64, host: String, port: u16) -> io::Result<TcpStream> {
     let resolved = tokio::task::spawn_blocking(move || resolve(network, host)).await??;
     let addresses = resolved.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();

@@ -1,14 +1,15 @@
-//! A read-only NFC Forum Type 4 tag with one NDEF record. Any phone can read it, with or without
-//! the app.
+//! Emulates a read-only NFC Forum Type 4 tag with one NDEF record. Any phone can read it, with or
+//! without the app.
 
 use hundi_service::Refusal;
 
 const APPLICATION: [u8; 7] = [0xd2, 0x76, 0x00, 0x00, 0x85, 0x01, 0x01];
 const CAPABILITIES_ID: [u8; 2] = [0xe1, 0x03];
 const MESSAGE_ID: [u8; 2] = [0xe1, 0x04];
-/// Version 2.0, reads of up to 246 bytes, and a read-only file E104 of up to 8 KiB.
+/// The capability container: version 2.0, reads of up to 246 bytes, and a read-only file E104 of up
+/// to 8 KiB.
 const CAPABILITIES: [u8; 15] = [0, 15, 0x20, 0, 246, 0, 246, 4, 6, 0xe1, 0x04, 0x20, 0, 0, 0xff];
-/// More than a QR code holds.
+/// Maximum NDEF payload size, in bytes. It exceeds the capacity of a QR code.
 const TEXT_BYTES_MAX: u16 = 8_000;
 
 const SELECT: u8 = 0xa4;
@@ -21,13 +22,14 @@ const NOT_SUPPORTED: [u8; 2] = [0x6d, 0x00];
 
 #[derive(Default)]
 pub(crate) struct Tag {
-    /// The NDEF file: the message behind its length.
+    /// The NDEF file: the length-prefixed message.
     file: Option<Vec<u8>>,
     selected: Option<[u8; 2]>,
 }
 
 impl Tag {
-    /// Sets or clears the text. A read in progress fails, so it never mixes two messages.
+    /// Sets or clears the tag's text. A read in progress then fails, so that it cannot mix two
+    /// messages.
     pub(crate) fn offer(&mut self, text: Option<&str>) -> Result<(), Refusal> {
         *self = Self::default();
         self.file = text.map(ndef_file).transpose()?;
@@ -72,7 +74,7 @@ fn ndef_file(text: &str) -> Result<Vec<u8>, Refusal> {
     let length = u16::try_from(prefix.len() + text.len()).ok().filter(|it| *it <= TEXT_BYTES_MAX);
     let length = length.ok_or_else(|| Refusal::input("too long for NFC: show the QR code"))?;
     let [high, low] = length.to_be_bytes();
-    // First and last record, of a well-known type, with a four-byte length.
+    // NDEF record header: first and last record, well-known type, four-byte payload length.
     let header = [0xc1, 1, 0, 0, high, low, kind];
     Ok([&(length + 7).to_be_bytes()[..], &header, prefix, text.as_bytes()].concat())
 }

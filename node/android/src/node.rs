@@ -1,4 +1,4 @@
-//! Request dispatch and the wallet's life cycle: no keys, joined, reopened after a failure, reset.
+//! Request dispatch and the wallet's life cycle: enrolment, reopening after a failure, and reset.
 
 use crate::app::{Shared, lock};
 use crate::device::Device;
@@ -24,7 +24,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::net::TcpStream;
 
-/// With less free space, a storage failure is reported as a full disk.
+/// Free space below which a storage failure is reported as a full disk, in bytes.
 pub(crate) const LOW_DISK_BYTES: u64 = 32 << 20;
 
 /// The JSON argument of `Native.start`.
@@ -32,7 +32,7 @@ pub(crate) const LOW_DISK_BYTES: u64 = 32 << 20;
 pub(crate) struct Settings {
     pub(crate) dir: PathBuf,
     origin: String,
-    /// Connect here instead of resolving the origin.
+    /// Address at which to connect to the bank, instead of resolving `origin`.
     bank_address: Option<SocketAddr>,
     pub(crate) listen: Option<Vec<SocketAddr>>,
     pub(crate) mdns: Option<bool>,
@@ -45,12 +45,13 @@ pub(crate) struct Node {
     pub(crate) shared: Arc<Shared>,
     pub(crate) schedule: Mutex<Schedule>,
     incidents: Mutex<Incidents>,
-    /// Locked while the wallet's directory is created, opened or removed, and while the page's
-    /// records are accessed.
+    /// The running device, if any. The lock also guards creating, opening and removing the wallet's
+    /// directory, and access to the UI's stored records.
     device: tokio::sync::Mutex<Option<Arc<Device>>>,
 }
 
-/// Explains why the wallet cannot be opened.
+/// Builds the 503 error for a wallet that cannot be opened, with the cause as its code: `full`,
+/// `keystore` or `damaged`.
 pub(crate) fn unavailable(settings: &Settings, error: impl Into<anyhow::Error>) -> Refusal {
     let error = error.into();
     let code = match disk::free_bytes(&settings.dir) {
@@ -105,7 +106,7 @@ impl Node {
             .collect()
     }
 
-    /// The failures that are shown under Nearby.
+    /// Returns the storage, Bluetooth and process failures to show on the Nearby screen.
     pub(crate) fn failures(&self) -> Vec<&'static str> {
         let is_full =
             disk::free_bytes(&self.settings.dir).is_some_and(|free| free < LOW_DISK_BYTES);
@@ -121,7 +122,7 @@ impl Node {
         self.settings.dir.join("wallet")
     }
 
-    /// Returns the running device, starting it if necessary; none if the phone has no keys.
+    /// Returns the running device, starting it if necessary, or `None` if the phone has no keys.
     pub(crate) async fn device(self: &Arc<Self>) -> Result<Option<Arc<Device>>, Refusal> {
         let mut slot = self.device.lock().await;
         slot.take_if(|device| !device.is_running());
@@ -192,7 +193,8 @@ impl Node {
             ("/v1/join", Some(body)) => Ok(self.join(body).await?),
             ("/v1/requests", Some(Value::Object(mut request))) => {
                 let device = self.joined_device().await?;
-                // A session lasts for one sale. A poster is paid through the mesh.
+                // Offer a Bluetooth session only for a single sale. A reusable (standing) request,
+                // such as a printed QR code, is paid through the mesh.
                 let is_sale = request.get("standing") != Some(&json!(true));
                 let is_visible = device.has_radio() && !self.shared.radio.is_advertising_broken();
                 request.insert("ble".to_owned(), json!(is_sale && is_visible));
@@ -202,7 +204,8 @@ impl Node {
         }
     }
 
-    /// Takes Java's facts, and answers with what it is to do.
+    /// Stores the platform state that Java reported, and returns the network settings and wake-up
+    /// alarm for Java to apply.
     async fn set_facts(&self, mut facts: Facts) -> Value {
         facts.proven_network = self.facts().proven_network;
         let before = std::mem::replace(&mut *lock(&self.shared.facts), facts.clone());
@@ -210,7 +213,8 @@ impl Node {
         let device = self.device.lock().await.clone();
         if let Some(device) = &device {
             device.bank.set_platform(facts.is_metered(), facts.foreground);
-            // An owner who opens the wallet does not wait out the backoff of a metered network.
+            // Reconnect when the user opens the wallet, rather than wait out a metered network's
+            // backoff.
             let is_cut_off = !device.bank.is_online() && !device.bank.is_reopening();
             if !facts.has_same_networks(&before) || is_opened && is_cut_off {
                 device.bank.reconnect();
@@ -235,7 +239,8 @@ impl Node {
             }
         });
         self.shared.events.refresh_page();
-        // Every multicast packet on the network wakes a phone that listens for mDNS.
+        // Receive multicast only when needed: while mDNS listens, every multicast packet wakes the
+        // phone.
         let is_prompt = facts.charging || device.is_some_and(|it| it.bank.stays_connected());
         json!({
             "bind_wifi": facts.binds_wifi(),
@@ -267,7 +272,7 @@ impl Node {
         Ok(status)
     }
 
-    /// Counts the owner's payments and vouchers that may not have reached the bank.
+    /// Counts the user's payments and vouchers that may not have reached the bank.
     async fn unsettled(self: &Arc<Self>) -> Result<usize, Refusal> {
         let Some(device) = self.device().await? else { return Ok(0) };
         let history = device.daemon.ask(|engine, shelf| wallet::history(engine, shelf)).await;
@@ -288,7 +293,7 @@ impl Node {
             let network = enrolment::network_of(&bank)?;
             let _exclusive = self.device.lock().await;
             let create = || {
-                // Fails once there is a genesis file, so keys that are in use are never replaced.
+                // `Home::create` fails if a genesis file exists, so keys in use are never replaced.
                 let home = Home::create(&self.wallet_dir())?;
                 self.key.generate(&home, bank.bank)?;
                 anyhow::Ok(home.replace("genesis", &network.encode())?)
@@ -299,12 +304,13 @@ impl Node {
         }
         let device = self.joined_device().await?;
         let joined = device.api.call("/v1/join", Some(body)).await?;
-        // The bank decides on the first limit as soon as staff confirm the digits.
+        // Report device integrity at once: the bank sets the first offline limit as soon as staff
+        // confirm the enrolment code.
         background::report_integrity(self, &device).await;
         Ok(joined)
     }
 
-    /// Deletes the wallet of a phone that the bank has blocked, so that it can join again.
+    /// Deletes the wallet of a phone that the bank has blocked, so that the phone can enrol again.
     async fn forget(&self) -> Result<(), Problem> {
         let mut slot = self.device.lock().await;
         let Some(device) = slot.clone() else { return Ok(()) };
@@ -315,7 +321,8 @@ impl Node {
         }
         *slot = None;
         device.daemon.stop().await;
-        // One atomic step: keys without their store could sign a sequence number twice.
+        // Remove the directory with one atomic rename: keys that outlived their store could sign a
+        // sequence number twice, which counts as a double spend.
         let trash = self.settings.dir.join("trash");
         drop(fs::remove_dir_all(&trash));
         fs::rename(self.wallet_dir(), &trash).map_err(Refusal::conflict)?;

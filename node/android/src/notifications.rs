@@ -1,4 +1,5 @@
-//! Decides which payments and requests deserve a notification, and words it as the page would.
+//! Selects the payments and requests that need a notification, and formats it with the wallet UI's
+//! translations.
 
 use crate::schedule::Carry;
 use hundi_api::counter::Requests;
@@ -14,7 +15,7 @@ use std::path::Path;
 
 const PREFERENCES_FILE: &str = "preferences.json";
 
-/// The owner's choices in the page, stored for the time when it is closed.
+/// The user's settings from the wallet UI, persisted for use while the UI is closed.
 #[derive(Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Preferences {
@@ -51,7 +52,7 @@ enum Kind {
     Requested,
     FailedIn,
     FailedOut,
-    /// About a delegate or a minor. `title` is a key of the wallet's words.
+    /// Spending by a delegate or a minor. `title` is a translation key.
     Family {
         title: String,
         payee: Option<String>,
@@ -59,19 +60,20 @@ enum Kind {
 }
 
 pub(crate) struct Notice {
-    /// Stable across polls.
+    /// Deduplication key, stable across polls.
     pub(crate) id: String,
     kind: Kind,
     sum: String,
     name: Option<String>,
 }
 
-/// Offline payments that are accepted or have failed, newest first.
+/// Returns notices for received and failed offline payments, newest first.
 pub(crate) fn of_history(history: &History) -> Vec<Notice> {
     let notice = |payment: &Payment| {
         let is_refused = payment.verdict.as_ref().is_some_and(|it| it.starts_with("Refused"));
         let is_failed = is_refused || matches!(&*payment.state, "refused" | "rejected" | "lapsed");
-        // An enrolment grant never lapses, so a lost key can sign refunds under it for ever.
+        // Distrust a payment without a claim deadline: it uses an enrolment grant, which never
+        // expires, so a lost key could sign refunds under it indefinitely.
         let is_sure = !payment.unsure && payment.claim_until != u64::from(u32::MAX);
         let is_accepted = payment.state == "settled" || payment.state == "received" && is_sure;
         let kind = match (payment.direction == "in", is_failed) {
@@ -92,9 +94,9 @@ pub(crate) fn of_history(history: &History) -> Vec<Notice> {
     payments.filter_map(notice).collect()
 }
 
-/// Online payments and deposits credited since a Unix time.
+/// Returns notices for the online payments and deposits credited since the Unix time `since`.
 pub(crate) fn of_account(account: &Account, since: u64) -> Vec<Notice> {
-    // Lines have no ID, so equal ones are numbered.
+    // Statement lines have no ID, so number those with the same time and amount.
     let mut counts = HashMap::new();
     let lines = account.lines.iter().filter(|line| line.what == "counter" && line.at >= since);
     let notices = lines.filter_map(|line| {
@@ -106,7 +108,7 @@ pub(crate) fn of_account(account: &Account, since: u64) -> Vec<Notice> {
     notices.collect()
 }
 
-/// Requests for money made since a Unix time.
+/// Returns notices for the payment requests made since the Unix time `since`.
 pub(crate) fn of_requests(requests: &Requests, since: u64) -> Vec<Notice> {
     let notices = requests.requests.iter().filter(|it| it.at >= since).filter_map(|it| {
         let sum = sum(it.amount_minor, &it.currency)?;
@@ -115,7 +117,7 @@ pub(crate) fn of_requests(requests: &Requests, since: u64) -> Vec<Notice> {
     notices.collect()
 }
 
-/// The notices since a Unix time in a response of `/v1/account/family`.
+/// Returns the notices since the Unix time `since` in a `/v1/account/family` response.
 pub(crate) fn of_family(view: &Value, since: u64) -> Vec<Notice> {
     let all = view["notices"].as_array().into_iter().flatten();
     let notices = all.filter(|it| it["at"].as_u64() >= Some(since)).filter_map(|it| {
@@ -127,7 +129,7 @@ pub(crate) fn of_family(view: &Value, since: u64) -> Vec<Notice> {
     notices.collect()
 }
 
-/// An amount as a voice can read it.
+/// Formats an amount for display and text-to-speech, without a trailing `.00`.
 fn sum(minor: u64, code: &str) -> Option<String> {
     let currency = money::parse_currency(code).ok()?;
     let number = money::show_number(minor, currency);
@@ -136,7 +138,7 @@ fn sum(minor: u64, code: &str) -> Option<String> {
 }
 
 impl Notice {
-    /// The event for Java; none if the owner wants neither a notification nor speech.
+    /// Builds the notification event for Java, or `None` if it is to be neither shown nor spoken.
     pub(crate) fn event(&self, preferences: &Preferences) -> Option<Value> {
         let languages = WALLET.languages();
         let chosen = languages.iter().find(|(tag, _)| *tag == preferences.language);
@@ -149,7 +151,7 @@ impl Notice {
             Kind::Family { title, .. } => (title.as_str(), "to"),
         };
         let other = if let Kind::Family { payee, .. } = &self.kind { payee } else { &self.name };
-        // A shopkeeper takes any spoken amount for money received.
+        // Speak only received payments: a shopkeeper would mistake any spoken amount for one.
         let speak = preferences.speak && self.kind == Kind::Received;
         let event = json!({
             "id": self.id,

@@ -1,7 +1,7 @@
-//! Durable, encrypted storage for the page. A WebView writes `localStorage` lazily and may evict
-//! IndexedDB, which would lose vouchers and the idempotency keys of online payments.
+//! Durable, encrypted storage for the wallet's web UI. A WebView writes `localStorage` lazily and
+//! may evict IndexedDB, which would lose vouchers and the idempotency keys of online payments.
 //!
-//! A table is a directory, and a record a file with its encrypted JSON, named by the hash of its ID.
+//! Each table is a directory. Each record is a file of encrypted JSON, named by the hash of its ID.
 
 use crate::keys::DataKey;
 use anyhow::{Context, Result, ensure};
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 #[serde(deny_unknown_fields)]
 pub(crate) struct Request {
     table: String,
-    /// Records to store, each with a text `id`. Each is replaced atomically.
+    /// Records to store, each with a string `id`. Each is replaced atomically.
     #[serde(default)]
     put: Vec<Value>,
     /// IDs of records to delete.
@@ -57,7 +57,7 @@ pub(crate) fn records(root: &Path, key: &DataKey, table: &str) -> Result<Vec<Val
     }
     for entry in fs::read_dir(&dir)? {
         let path = entry?.path();
-        // An interrupted write leaves a file with an extension.
+        // Skip temporary files left by interrupted writes, which have an extension.
         if path.extension().is_none() {
             match key.decrypt(&fs::read(path)?) {
                 Ok(json) => records.push(serde_json::from_slice(&json)?),

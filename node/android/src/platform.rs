@@ -1,13 +1,14 @@
-//! Facts that Java reports about the phone, and the decisions that follow from them.
+//! The platform state that Java reports (permissions, networks, battery), and the decisions derived
+//! from it.
 
 use crate::incidents::Exit;
 use serde::Deserialize;
 use serde_json::json;
 
-/// From Android 12 on, scanning needs no location access.
+/// The first API level (Android 12) at which Bluetooth scans need no location access.
 const SDK_WITHOUT_LOCATION: u32 = 31;
 
-/// Makers whose phones stop background apps, each with its brands.
+/// Manufacturers whose phones kill background apps, each with its brand names.
 const MAKERS: [(&str, &[&str]); 7] = [
     ("huawei", &["huawei", "honor"]),
     ("oneplus", &["oneplus"]),
@@ -18,16 +19,16 @@ const MAKERS: [(&str, &[&str]); 7] = [
     ("xiaomi", &["xiaomi", "redmi", "poco"]),
 ];
 
-/// The body of `POST /app/platform`.
+/// The phone's platform state, which Java reports in the body of `POST /app/platform`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Facts {
-    /// The API level; 0 until Java has reported.
+    /// The Android API level, or 0 before Java's first report.
     pub(crate) sdk: u32,
-    /// The manufacturer, then the model.
+    /// The manufacturer's name, followed by the model's.
     pub(crate) model: String,
     pub(crate) app_version: String,
-    /// Whether the wallet is on the screen.
+    /// Whether the wallet UI is visible.
     pub(crate) foreground: bool,
     bluetooth_supported: bool,
     bluetooth_on: bool,
@@ -38,50 +39,50 @@ pub(crate) struct Facts {
     pub(crate) notifications: bool,
     camera_permission: bool,
     screen_lock: bool,
-    /// `on`, `off` or `none`.
+    /// NFC state: `on`, `off` or `none`.
     pub(crate) nfc: String,
-    /// `strongbox`, `tee` or `software`.
+    /// Keystore security level: `strongbox`, `tee` or `software`.
     pub(crate) keystore: String,
-    /// Network handles; 0 for none.
+    /// Android's handle of the Wi-Fi network. For all network handles, 0 means none.
     wifi_network: u64,
     default_network: u64,
-    /// Mobile data with internet, while it is requested.
+    /// Handle of a mobile data network with internet access, while the app requests one.
     cellular_network: u64,
     /// Whether Android found no internet on the default network.
     unvalidated: bool,
-    /// A network on which the bank has answered all the same, such as one where only the bank is
-    /// free of charge. The node keeps it from one report to the next.
+    /// An unvalidated network over which the bank has nevertheless responded, such as one that
+    /// zero-rates only the bank. The node preserves it across Java's reports.
     #[serde(skip)]
     pub(crate) proven_network: Option<u64>,
-    /// Whether the default network costs money: mobile data, or another phone's hotspot.
+    /// Whether the default network is metered, such as mobile data or another phone's hotspot.
     metered: bool,
     signals: Vec<String>,
     pub(crate) charging: bool,
     pub(crate) battery_saver: bool,
-    /// Whether an alarm's round is running.
+    /// Whether a background sync round, started by a wake-up alarm, is running.
     pub(crate) in_round: bool,
-    /// Whether Android refused the last start of the service, without which the radio is off.
+    /// Whether Android refused the last start of the foreground service, which Bluetooth needs.
     pub(crate) service_refused: bool,
-    /// Counts the phone's restarts.
+    /// The phone's boot count.
     pub(crate) boot: u32,
     pub(crate) started_by_boot: bool,
-    /// The time since the boot, including sleep.
+    /// Time since boot, including sleep, in seconds.
     pub(crate) uptime_s: u64,
-    /// For how long this process has held wake locks.
+    /// Total time for which this process has held wake locks, in milliseconds.
     pub(crate) awake_ms: u64,
     pub(crate) exits: Vec<Exit>,
 }
 
 impl Facts {
-    /// The problems that the owner can see, most serious first. `failures` come from the radio and
-    /// from earlier incidents.
+    /// Returns the problems to show to the user, most serious first. `failures` adds those that the
+    /// node detected itself, such as Bluetooth failures and crashes.
     pub(crate) fn problems(
         &self,
         is_radio_off: bool,
         failures: &[&'static str],
     ) -> Vec<&'static str> {
         let needs_location = self.bluetooth_supported && self.sdk < SDK_WITHOUT_LOCATION;
-        // Each is fixed before the next can be, so only the first is shown.
+        // These must be fixed in order, so only the first is shown.
         let bluetooth = [
             ("bluetooth-unsupported", !self.bluetooth_supported),
             ("nearby-permission", !self.nearby_permission),
@@ -103,12 +104,14 @@ impl Facts {
         all.filter(|_| self.sdk > 0).collect()
     }
 
-    /// Before Android 12, a scan finds nothing while location is off. Advertising still works.
+    /// Returns whether Bluetooth scans work. Before Android 12, they find nothing while location is
+    /// off, although advertising still works.
     pub(crate) fn can_scan(&self) -> bool {
         self.sdk >= SDK_WITHOUT_LOCATION || self.location_on
     }
 
-    /// The key of the steps that let the app run in the background.
+    /// Returns the manufacturer's key, which selects the instructions for allowing background
+    /// activity.
     pub(crate) fn maker(&self) -> &'static str {
         let model = self.model.to_lowercase();
         let found = MAKERS.iter().find(|(_, brands)| brands.iter().any(|it| model.starts_with(it)));
@@ -119,8 +122,8 @@ impl Facts {
         self.wifi_network != 0
     }
 
-    /// Android keeps a Wi-Fi network without internet as the default if the owner chose to stay on
-    /// it. Mobile data is then available only on request.
+    /// Returns whether mobile data must be requested explicitly. That is the case when the user has
+    /// kept a Wi-Fi network without internet access as the default.
     pub(crate) fn needs_cellular(&self) -> bool {
         self.unvalidated && self.has_wifi() && self.default_network == self.wifi_network
     }
@@ -129,31 +132,34 @@ impl Facts {
         self.needs_cellular() && self.cellular_network != 0
     }
 
-    /// Whether the bank's network is worth staying awake for. Others are tried while awake anyway.
+    /// Returns whether the bank is likely to be reachable, so that a sync round should stay awake
+    /// for it. Other networks are tried only while the phone is awake anyway.
     pub(crate) fn has_internet(&self) -> bool {
         let is_proven = self.proven_network == Some(self.default_network);
         self.uses_cellular() || self.default_network != 0 && (!self.unvalidated || is_proven)
     }
 
-    /// Notes that the link to the bank is up.
+    /// Records that the bank is reachable over the default network, even if Android has not
+    /// validated it.
     pub(crate) fn prove_network(&mut self) {
         if !self.has_internet() {
             self.proven_network = Some(self.default_network);
         }
     }
 
-    /// Whether connections to the bank cost money.
+    /// Returns whether connections to the bank use a metered network.
     pub(crate) fn is_metered(&self) -> bool {
         self.metered || self.uses_cellular()
     }
 
-    /// Android routes around a Wi-Fi network without internet unless sockets are bound to it. libp2p
-    /// cannot bind single sockets, so the whole process is bound.
+    /// Returns whether to bind the process to Wi-Fi. Android bypasses a Wi-Fi network without
+    /// internet access unless sockets are bound to it, and libp2p cannot bind individual sockets.
     pub(crate) fn binds_wifi(&self) -> bool {
         self.wifi_network != 0 && self.wifi_network != self.default_network
     }
 
-    /// The network that bank connections must be bound to, to leave that Wi-Fi.
+    /// Returns the network to bind bank connections to, if they must bypass a Wi-Fi network without
+    /// internet access.
     pub(crate) fn bank_network(&self) -> Option<u64> {
         if self.uses_cellular() {
             return Some(self.cellular_network);
@@ -167,7 +173,8 @@ impl Facts {
         networks(self) == networks(other)
     }
 
-    /// The `about` text of `POST /v1/account/integrity`.
+    /// Returns the device integrity report, for the `about` field of `POST /v1/account/integrity`.
+    /// `None` before Java's first report.
     pub(crate) fn integrity_report(&self) -> Option<String> {
         let Self { sdk, model, app_version, keystore, .. } = self;
         let derived =

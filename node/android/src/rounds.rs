@@ -1,4 +1,5 @@
-//! The rounds for which an alarm wakes a closed wallet. Java holds a wake lock until one returns.
+//! Background sync rounds, which an alarm starts while the wallet is closed. Java holds a wake lock
+//! for the duration of each round.
 
 use crate::app::lock;
 use crate::background;
@@ -13,15 +14,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The longest that an alarm keeps the phone awake.
+/// Maximum duration of a background sync round.
 pub(crate) const ROUND_MAX: Duration = Duration::from_secs(25);
-/// Seconds to the next alarm before joining, and in case a round never ends.
+/// Seconds until the next alarm before enrolment, and as a fallback in case a round never ends.
 const FALLBACK_S: u64 = 30 * 60;
-/// Interval of the check for the end of a round.
+/// Interval between checks of whether a sync round has finished.
 const STEP: Duration = Duration::from_millis(100);
-/// Time for the uplink, which checks once a second, to begin a connection that is due.
+/// Time allowed for the bank link, which checks once a second, to start a due connection.
 const UPLINK_WAIT: Duration = Duration::from_millis(1_200);
-/// Time for neighbours on Wi-Fi to connect. A Bluetooth scan takes as long.
+/// Time allowed for Wi-Fi peers to connect, equal to the duration of a Bluetooth scan.
 const WIFI_WAIT: Duration = Duration::from_secs(4);
 
 pub(crate) async fn work(device: &Device) -> Work {
@@ -45,7 +46,7 @@ async fn situation(node: &Node, device: &Device, facts: &Facts) -> Situation {
     }
 }
 
-/// Brings the schedule up to date, and returns the seconds until the next alarm.
+/// Updates the sync schedule, and returns the seconds until the next wake-up alarm.
 pub(crate) async fn plan(node: &Node, device: Option<&Device>, facts: &Facts) -> u64 {
     let Some(device) = device else { return FALLBACK_S };
     let situation = situation(node, device, facts).await;
@@ -54,7 +55,7 @@ pub(crate) async fn plan(node: &Node, device: Option<&Device>, facts: &Facts) ->
     if facts.in_round { FALLBACK_S } else { schedule.wake_in_s() }
 }
 
-/// Runs one round. Returns the seconds until the next alarm.
+/// Runs one background sync round, and returns the seconds until the next wake-up alarm.
 pub(crate) async fn run(node: &Arc<Node>) -> u64 {
     let Ok(Some(device)) = node.device().await else { return FALLBACK_S };
     if !node.facts().foreground {
@@ -78,7 +79,7 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
         device.daemon.transport().query_neighbours();
     }
     bank.resume();
-    // A resting link connects by itself when it is due.
+    // A link that was closed to save data ("resting") reconnects by itself when due.
     if facts.has_internet() && !bank.is_online() && !bank.is_resting() && !bank.is_connecting() {
         bank.reconnect();
     }
@@ -104,8 +105,8 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
     }
 }
 
-/// Whether an open link has synchronised, and is not about to rest: one that is still open when
-/// the phone sleeps would connect again in the next round.
+/// Returns whether the bank link has synchronised and is not about to close to save data. The round
+/// waits for that close, because a link left open during sleep would reconnect in the next round.
 async fn is_done_with_bank(device: &Device) -> bool {
     let now = device.daemon.clock().now_s();
     let demand = device.daemon.ask(move |engine, _| engine.uplink_demand(now)).await;

@@ -1,30 +1,33 @@
-//! Decides when a closed wallet wakes for its next round, by exponential backoff and a token bucket
-//! of awake time.
+//! Schedules background sync rounds while the wallet is closed, using exponential backoff and a
+//! token bucket of awake time. A mesh round scans for nearby peers; other rounds only contact the
+//! bank.
 //!
-//! Pure: times are seconds since boot, including sleep, and come from the caller.
+//! The module does no I/O: the caller supplies all times, as seconds since boot, including sleep.
 
 use serde::{Deserialize, Serialize};
 
-/// The first pause while payments wait. It doubles with each mesh round that brings nothing new.
+/// Initial interval between mesh rounds while payments are pending, in seconds. It doubles after
+/// each round that receives no new payment.
 const PAUSE_MIN_S: u64 = 60;
-/// The longest such pause, and the pause of a phone that has nothing to pass on.
+/// Maximum interval between mesh rounds, in seconds. Also used when there is nothing to relay.
 const PAUSE_MAX_S: u64 = 15 * 60;
-/// The pause between polls of a bank whose link stays open.
+/// Interval between bank polls while the bank link stays open, in seconds.
 const POLL_S: u64 = 5 * 60;
-/// The pause of a phone that carries nothing. A link that saves data connects as often.
+/// Interval between rounds when the phone neither relays nor polls, in seconds. In data-saving
+/// mode, the bank link connects at the same interval.
 const HEARTBEAT_S: u64 = 30 * 60;
-/// Seconds of elapsed time that earn one second awake: 20 minutes a day.
+/// Refill rate of the awake-time budget: one second per this many seconds, or 20 minutes a day.
 const SECONDS_PER_AWAKE_SECOND: u64 = 72;
-/// The most awake time that can be saved up.
+/// Capacity of the awake-time token bucket, in milliseconds.
 const CREDIT_MS_MAX: i64 = 3 * 60_000;
-/// The most that can be owed, and the longest that a debt delays a round. Neighbours who connect
-/// use the budget too, and must not be able to prevent the phone's own rounds.
+/// Maximum overdraft of the awake-time budget, in milliseconds, which bounds how long a round is
+/// delayed. Inbound connections also use the budget, and must not starve the phone's own rounds.
 const DEBT_MS_MAX: i64 = 40_000;
 const DELAY_MAX_S: u64 = DEBT_MS_MAX.unsigned_abs() * SECONDS_PER_AWAKE_SECOND / 1_000;
-/// Rounds in a row that fail to reach the bank, after which it is no longer polled.
+/// Number of consecutive rounds that fail to reach the bank before frequent polling stops.
 const FAILED_ROUNDS_MAX: u32 = 2;
 
-/// When the phone looks for neighbours on behalf of others, while its wallet is closed.
+/// User setting for when the phone relays other people's payments while the wallet is closed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Carry {
@@ -34,12 +37,12 @@ pub(crate) enum Carry {
     Never,
 }
 
-/// The payments that wait on this phone.
+/// The payments pending on this phone.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Work {
-    /// The bank has not been offered one of the owner's payments, or a sale awaits its payment.
+    /// Whether one of the user's payments has yet to be sent to the bank, or a sale awaits payment.
     pub(crate) has_own: bool,
-    /// Unsettled entries of any author.
+    /// Number of unsettled log entries on the phone, including other people's.
     pub(crate) entries: usize,
 }
 
@@ -52,7 +55,7 @@ pub(crate) struct Situation {
     pub(crate) saves_battery: bool,
     pub(crate) is_wallet_open: bool,
     pub(crate) has_internet: bool,
-    /// The link to the bank closes when it is idle.
+    /// Whether the bank link closes when idle, to save mobile data.
     pub(crate) saves_data: bool,
 }
 
@@ -70,17 +73,19 @@ impl Situation {
 
 pub(crate) struct Schedule {
     now_s: u64,
-    /// How long the app's wake locks had been held at `now_s`.
+    /// Total time for which the app had held wake locks at `now_s`, in milliseconds.
     awake_ms: u64,
     credit_ms: i64,
     situation: Situation,
     pause_s: u64,
-    /// When the last round ended, and the last one that looked for neighbours.
+    /// End time of the last round of any kind. `mesh_round_s` counts only rounds that scanned for
+    /// peers.
     round_s: u64,
     mesh_round_s: u64,
-    /// A round is due at once.
+    /// Whether a round is due immediately.
     is_urgent: bool,
-    /// Set from the end of a round until the next observation: whether it looked for neighbours.
+    /// Whether the round that just ended scanned for peers. Set by `end_round`, cleared by
+    /// `observe`.
     ended: Option<bool>,
     failed_rounds: u32,
 }
@@ -103,11 +108,12 @@ impl Default for Schedule {
 }
 
 impl Schedule {
-    /// Takes the current state. `awake_ms` is the total for which wake locks have been held.
+    /// Updates the schedule with the current state. `awake_ms` is the total wake lock time so far.
     pub(crate) fn observe(&mut self, now_s: u64, awake_ms: u64, situation: Situation) {
         let before = std::mem::replace(&mut self.situation, situation);
         let earned_ms = now_s.saturating_sub(self.now_s) * 1_000 / SECONDS_PER_AWAKE_SECOND;
-        // An open wallet keeps the screen on anyway, and a charger spares the battery.
+        // Awake time is free while the wallet is open (the screen is on anyway) or the phone is
+        // charging.
         let spent_ms = if before.is_wallet_open || before.is_charging {
             0
         } else {
@@ -117,7 +123,8 @@ impl Schedule {
         self.credit_ms = credit_ms.saturating_sub_unsigned(spent_ms).max(-DEBT_MS_MAX);
         (self.now_s, self.awake_ms) = (now_s, awake_ms);
 
-        // Pauses begin when a round has ended, rounded up, or a resting link would not be due yet.
+        // Start the interval at the round's end, rounded up. Otherwise the next round could begin
+        // just before an idle bank link is due to reconnect.
         if let Some(was_mesh_round) = self.ended.take() {
             self.round_s = now_s + 1;
             self.mesh_round_s = if was_mesh_round { self.round_s } else { self.mesh_round_s };
@@ -126,7 +133,7 @@ impl Schedule {
             (self.round_s, self.mesh_round_s) = (now_s, now_s);
             (self.pause_s, self.is_urgent) = (PAUSE_MIN_S, false);
         } else if situation.work.entries > before.work.entries {
-            // A round that is due sooner keeps its time.
+            // A new payment resets the backoff, but does not postpone a round that is due sooner.
             self.mesh_round_s = now_s.min(self.mesh_round_s + self.pause_s - PAUSE_MIN_S);
             self.pause_s = PAUSE_MIN_S;
         }
@@ -135,7 +142,7 @@ impl Schedule {
         }
     }
 
-    /// Seconds from the last observation to the next round; at least one.
+    /// Returns the seconds from the last `observe` call to the next round, at least one.
     pub(crate) fn wake_in_s(&self) -> u64 {
         if self.situation.is_wallet_open {
             return PAUSE_MAX_S;
@@ -145,8 +152,8 @@ impl Schedule {
         self.due_s().max(affordable_s).saturating_sub(self.now_s).max(1)
     }
 
-    /// Begins a round, and returns whether it looks for neighbours. A round between two of those
-    /// only contacts the bank.
+    /// Starts a round, and returns whether it should scan for peers. Otherwise it only contacts the
+    /// bank.
     pub(crate) fn begin_round(&mut self) -> bool {
         let is_unplanned = self.now_s < self.due_s();
         let is_due = is_unplanned || self.mesh_due_s().is_some_and(|due_s| self.now_s >= due_s);
@@ -195,7 +202,7 @@ mod tests {
         saves_data: false,
     };
 
-    /// A schedule whose wallet has just been closed.
+    /// Returns a schedule whose wallet has just been closed.
     fn closed(situation: Situation) -> Schedule {
         let mut schedule = Schedule::default();
         schedule.observe(0, 0, Situation { is_wallet_open: true, ..situation });
@@ -203,7 +210,7 @@ mod tests {
         schedule
     }
 
-    /// The minutes before each of the next rounds, negative if it only contacts the bank.
+    /// Simulates `N` rounds, and returns the minutes before each, negated for a bank-only round.
     fn pauses<const N: usize>(schedule: &mut Schedule) -> [i64; N] {
         [(); N].map(|()| {
             let pause_s = schedule.wake_in_s();
@@ -278,7 +285,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever happens between rounds, and however long each takes.
+        /// The awake-time budget holds for any sequence of states and round durations.
         #[test]
         fn a_day_of_rounds_takes_at_most_24_minutes(
             steps in prop::collection::vec((any::<[bool; 4]>(), 0..4_usize, 1..=ROUND_MAX.as_secs()), 1..9),

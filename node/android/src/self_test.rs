@@ -1,4 +1,4 @@
-//! The node's part of the self-test screen. Its report has no keys, names or amounts.
+//! Diagnostic checks for the self-test screen. The report contains no keys, names or amounts.
 
 use crate::node::{LOW_DISK_BYTES, Node};
 use hundi_node::daemon::{Adapter, Clock};
@@ -11,14 +11,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
-/// Long enough for one scan.
+/// Time allowed for one Bluetooth scan.
 const SCAN: Duration = Duration::from_secs(5);
-/// Enough scans to outlast Android's limit of five in 30 seconds.
+/// Maximum number of scan attempts, enough to outlast Android's limit of five scans in 30 seconds.
 const SCANS_MAX: usize = 8;
-/// Time for the sightings of the previous scan to arrive.
+/// Time allowed for late results of the previous scan to arrive.
 const SETTLE: Duration = Duration::from_millis(500);
 
-/// Whether a check passed, and what it found.
+/// A check's result: whether it passed, and a detail message.
 type Outcome = (bool, String);
 
 pub(crate) async fn run(node: &Arc<Node>) -> Value {
@@ -76,7 +76,8 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
     json!({ "checks": checks, "report": report })
 }
 
-/// Compares scans with and without the hardware filter, which scanning with the screen off needs.
+/// Compares Bluetooth scans with and without the hardware filter, which Android requires for scans
+/// while the screen is off.
 async fn filter(radio: &Host) -> Outcome {
     let mut unfiltered = scan(radio, 1).await;
     if radio.nearby() == 0 {
@@ -92,7 +93,7 @@ async fn filter(radio: &Host) -> Outcome {
     (filtered > 0, format!("sightings: {filtered} with the filter, {unfiltered} without"))
 }
 
-/// Scans until something is sighted, at most `scans_max` times. Returns the number of sightings.
+/// Scans until a device is detected, at most `scans_max` times. Returns the number of detections.
 async fn scan(radio: &Host, scans_max: usize) -> u64 {
     let before = radio.sightings();
     for _ in 0..scans_max {
@@ -116,7 +117,7 @@ fn storage(dir: &Path) -> anyhow::Result<Outcome> {
     Ok((advice.is_empty(), format!("synced in {ms} ms, {} MB free{advice}", free / 1_000_000)))
 }
 
-/// Checks the connection to the bank, and the clock against the bank's.
+/// Checks that the bank is reachable, and compares the phone's clock with the bank's.
 async fn bank(node: &Node) -> (Outcome, Outcome) {
     let started = Instant::now();
     match node.client.bank().await {

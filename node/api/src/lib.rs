@@ -4,7 +4,7 @@
 //!
 //! Fields are only ever added. Unknown request fields are rejected, to catch misspellings.
 
-// A description needs std.
+// The `describe` feature (OpenAPI schemas) needs `std`.
 #![cfg_attr(not(feature = "describe"), no_std)]
 
 extern crate alloc;
@@ -21,7 +21,8 @@ use alloc::string::String;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// A request or an answer: it is read, written and, where an API describes itself, described.
+/// A request or response body: serialisable, deserialisable and, with the `describe` feature, with
+/// an OpenAPI schema.
 pub trait Typed: Serialize + DeserializeOwned + Described + Send + 'static {}
 
 impl<T: Serialize + DeserializeOwned + Described + Send + 'static> Typed for T {}

@@ -60,22 +60,23 @@ pub struct Alerts {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NodeStatus {
-    /// The fields that every release has.
+    /// The status fields that all releases provide.
     #[serde(flatten)]
     pub base: Status,
-    /// The rest; empty from a daemon of an earlier release.
+    /// Alert and limit status; empty if the daemon is an older release.
     #[serde(default)]
     pub mesh: MeshHealth,
 }
 
 impl NodeStatus {
-    /// Joins both parts.
+    /// Combines the base status with the mesh health.
     pub fn new(base: Status, mesh: MeshHealth) -> Self {
         Self { base, mesh }
     }
 }
 
-/// The schema keeps its name and stays a plain object, because generated clients depend on both.
+/// Implemented by hand so that the schema is named `Status` and is a plain object. Generated
+/// clients depend on both.
 #[cfg(feature = "describe")]
 const _: () = {
     use utoipa::openapi::{RefOr, Schema};

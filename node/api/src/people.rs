@@ -6,187 +6,193 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// `GET /v1/bank`, from the gateway's address for people.
+/// Public information about a bank (`GET /v1/bank` on the gateway's public listener).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bank {
     /// The bank's number.
     pub bank: u16,
-    /// Its name.
+    /// The bank's name.
     pub name: String,
-    /// The network's genesis file, in hexadecimal digits.
+    /// The network's genesis file, hex-encoded.
     pub genesis: String,
-    /// The bank's clock, Unix milliseconds.
+    /// The bank's current time, in Unix milliseconds.
     pub now_ms: u64,
 }
 
-/// `POST /v1/join`: a device asks to be known, with an invitation.
+/// A device's request to enrol with an invitation (`POST /v1/join`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Join {
     /// The invitation's secret.
     pub invitation: String,
-    /// The device's author.
+    /// The device's author ID.
     pub author: String,
-    /// Its sealing key.
+    /// The device's X25519 public key, to which payment bodies are encrypted.
     pub sealing_key: String,
-    /// What it has signed.
+    /// The device's signature over the request.
     pub signature: String,
 }
 
-/// That the bank knows a device now.
+/// Response to a successful enrolment request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Joined {
-    /// Whether somebody at the bank has compared the digits: only then come name, money and limit.
+    /// Whether bank staff have checked the verification digits. Until then, the device has no name,
+    /// funds or offline limit.
     pub confirmed: bool,
 }
 
-/// `GET /v1/phone`: what a device in a browser says of itself. Nobody else answers this.
+/// A wallet's enrolment and connection status (`GET /v1/phone`). Served by the device itself, not
+/// by the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phone {
-    /// Whether this device has keys: whether it has ever joined a bank.
+    /// Whether the device has generated keys, which it does when it first joins a bank.
     pub has_keys: bool,
-    /// Whether the bank has taken it.
+    /// Whether the bank has enrolled the device.
     pub joined: bool,
-    /// Whether it was reported lost, or stopped by the bank: it pays nobody any more.
+    /// Whether the device was reported lost or blocked by the bank, and so can no longer pay.
     pub frozen: bool,
     /// The bank's name.
     pub bank: Option<String>,
-    /// What its owner reads to the bank's clerk, until that is done.
+    /// Verification digits for the owner to read to bank staff; `None` once confirmed.
     pub digits: Option<String>,
-    /// How far the device's clock is ahead of its bank's, seconds; 0 when that is of no account.
+    /// How far the device's clock is ahead of the bank's, in seconds; 0 if negligible.
     pub clock_ahead_s: i64,
-    /// Whether it is in contact with its bank.
+    /// Whether the device is connected to its bank.
     pub online: bool,
-    /// The names of the boxes that it is in contact with.
+    /// Names of the connected village hubs (boxes).
     #[serde(default)]
     pub boxes: Vec<String>,
-    /// The names of those at whose address somebody else has answered.
+    /// Names of village hubs whose address responded with an unexpected key.
     #[serde(default)]
     pub replaced: Vec<String>,
 }
 
-/// `POST /v1/account` and `POST /v1/account/lost`: a question that only the owner may ask.
+/// An account query authenticated by a device's signature (`POST /v1/account` and
+/// `POST /v1/account/lost`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SignedQuery {
-    /// Who asks.
+    /// Author ID of the querying device.
     pub author: String,
-    /// When, Unix seconds by the bank's clock.
+    /// Signing time by the bank's clock, in Unix seconds.
     pub at: u64,
-    /// The other device that it is about; none for the account as a whole.
+    /// The query's argument, such as another device's author ID; `None` for the account as a whole.
     #[serde(default)]
     pub about: Option<String>,
-    /// What the device has signed.
+    /// The device's signature over the query.
     pub signature: String,
 }
 
-/// What the bank knows of its customer.
+/// A customer's account, as reported to one of their devices.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// Its number, by which it pays at the bank's counter.
+    /// Account number, as used for online payments in the customer API.
     #[serde(default)]
     pub account: String,
-    /// What the bank calls the customer.
+    /// The customer's name on record.
     pub name: String,
     /// The account's currency.
     pub currency: String,
-    /// What it holds, without what is set aside for limits.
+    /// Balance in minor units, excluding funds reserved for offline limits.
     pub balance_minor: u64,
     /// The customer's devices.
     pub devices: Vec<Device>,
-    /// What has moved, newest first.
+    /// Transactions, newest first.
     pub lines: Vec<Line>,
-    /// The name of the box in its village, if the bank knows of one.
+    /// Name of the hub (box) in the customer's village, if the bank has one on record.
     #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
     pub near: Option<String>,
-    /// What the bank has switched off for it, each with the bank's notice; `paused` has none.
+    /// Features that the bank has disabled for the account, each with the bank's notice. `paused`
+    /// has no notice.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub off: BTreeMap<String, String>,
-    /// How many times longer a wallet waits before it asks again, because many are open.
+    /// Multiplier for the wallet's polling interval, raised when many wallets are open.
     #[serde(default)]
     pub pace: usize,
-    /// Whether the bank wants to know where the phone is when it pays a shop from the account.
+    /// Whether the bank wants the phone's location with online payments to shops.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub asks_place: bool,
 }
 
-/// Where a browser is told while the wallet is closed, as it says that itself.
+/// A browser's Web Push subscription, for notifications while the wallet is closed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subscription {
-    /// The address at its push service.
+    /// Endpoint URL at the browser's push service.
     pub endpoint: String,
-    /// The key to which a text is sealed, in Base64 for addresses.
+    /// Public key to which notifications are encrypted, in base64url.
     pub p256dh: String,
-    /// The secret that goes with that, likewise.
+    /// Authentication secret, in base64url.
     pub auth: String,
-    /// What the wallet speaks.
+    /// The wallet's language.
     pub language: String,
 }
 
-/// Whether a wallet is told while it is closed.
+/// A wallet's push notification status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushStatus {
-    /// The bank has a subscription of this device.
+    /// Whether the bank has a subscription for this device.
     pub is_on: bool,
-    /// The key by which push services know the bank, in Base64 for addresses.
+    /// The bank's public key for push services (VAPID), in base64url.
     pub key: String,
 }
 
 /// A device of the customer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Device {
-    /// Its author.
+    /// The device's author ID.
     pub author: String,
-    /// Whether it is the one that asks.
+    /// Whether this is the device that sent the query.
     pub is_this: bool,
-    /// Whether it was reported lost, or stopped by the bank.
+    /// Whether the device was reported lost or blocked by the bank.
     pub frozen: bool,
-    /// What is set aside for its limit.
+    /// Amount reserved for the device's offline limit, in minor units.
     pub reserved_minor: u64,
-    /// When the last of that comes back at the latest, if it pays nobody any more, Unix seconds.
+    /// For a device that can no longer pay, the latest time by which its reserve returns to the
+    /// account, in Unix seconds.
     pub back_by: Option<u64>,
     /// `android`, `iphone` or `computer`, if the bank knows.
     #[serde(default)]
     pub kind: Option<String>,
-    /// When it joined, if the bank knows, Unix seconds.
+    /// Enrolment time in Unix seconds, if known.
     #[serde(default)]
     pub joined: Option<u64>,
 }
 
-/// One movement on the account.
+/// One transaction on the account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
-    /// When, Unix seconds.
+    /// Transaction time, in Unix seconds.
     pub at: u64,
-    /// `payment`, `refund` or `counter`.
+    /// `payment`, `refund` or `counter` (an online payment or cash).
     pub what: String,
-    /// What it brought; below zero what it cost.
+    /// Change in balance, in minor units; negative for a debit.
     pub change_minor: i64,
-    /// The author who was paid or has paid.
+    /// The other party's author ID.
     pub counterparty: Option<String>,
-    /// What the bank calls that one, if others may read it.
+    /// The other party's name, if the bank may disclose it.
     pub name: Option<String>,
-    /// The request of the customer's phone that was paid by it at the counter.
+    /// ID of the wallet's payment request that this online payment paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
 }
 
-/// Somebody whom a customer pays again, by a name of the customer's own.
+/// A saved payee.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Contact {
-    /// Who is paid.
+    /// The payee's author ID.
     pub author: String,
-    /// What the customer calls that one. Without a name a contact is forgotten.
+    /// Name chosen by the customer. An empty name deletes the contact.
     pub name: String,
-    /// The code on the wall, as a link.
+    /// The payee's reusable payment code, as a link.
     pub link: String,
 }
 
-/// `POST /v1/account/contacts`, with a [`Contact`] as JSON in `about` to change one: all of them.
+/// All of a customer's contacts (`POST /v1/account/contacts`). To change one, send a [`Contact`] as
+/// JSON in the query's `about` field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contacts {
-    /// By name.
+    /// Contacts, sorted by name.
     pub contacts: Vec<Contact>,
 }
 

@@ -1,4 +1,5 @@
-//! The choice of how a wallet pays a request (`POST /v1/requests/route`).
+//! Types for choosing whether a wallet pays a request online or offline
+//! (`POST /v1/requests/route`).
 
 use alloc::string::String;
 use serde::{Deserialize, Serialize};

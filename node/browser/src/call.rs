@@ -11,112 +11,116 @@ use hundi_service::Refusal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The name of the line to the bank.
+/// Name of the WebSocket connection to the bank.
 pub const BANK: &str = "bank";
 
-/// Something that happened, with the time and randomness that go with it.
+/// A call from the web worker: an event, with the current time and fresh entropy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Call {
-    /// The phone's clock, Unix milliseconds.
+    /// The phone's clock, in Unix milliseconds.
     pub now_ms: u64,
-    /// 32 fresh bytes, in hexadecimal digits.
+    /// 32 fresh random bytes, hex-encoded.
     pub entropy: String,
-    /// What happened.
+    /// The event to handle.
     pub what: CallKind,
 }
 
-/// What happened.
+/// An event that the web worker passes to the device.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CallKind {
-    /// The device starts: the bytes are its two files, the first of that length.
+    /// Opens the device. The call's binary data is its two log files, concatenated.
     Open {
-        /// Bytes of the first file.
+        /// Length of the first file, in bytes.
         first: usize,
     },
-    /// The page asks, as it would ask a daemon.
+    /// A wallet API request from the page, as it would send to a daemon.
     Ask {
-        /// The path.
+        /// The request path.
         path: String,
-        /// What is sent; nothing where something is only looked at.
+        /// The JSON body of a `POST`; `None` for a `GET`.
         #[serde(default)]
         body: Option<Value>,
     },
-    /// The owner wants to join the bank that serves this page. The answer is what to post to `/v1/join`.
+    /// Starts enrolment with the bank that serves this page. The reply is the body to post to
+    /// `/v1/join`.
     Join {
-        /// What the bank says of itself.
+        /// The bank's response to `GET /v1/bank`.
         bank: Bank,
-        /// The address of the page, as the browser knows it.
+        /// The page's origin, as reported by the browser.
         origin: String,
-        /// The secret of the invitation; none says the last one again.
+        /// The invitation's secret; `None` reuses the previous one.
         invitation: Option<String>,
     },
-    /// What the bank has answered to that.
+    /// Reports that the bank has accepted the `/v1/join` request.
     Joined {
-        /// Whether the digits have been compared.
+        /// Whether bank staff have checked the verification digits.
         confirmed: bool,
     },
-    /// The owner asks the bank something itself. The answer is what to post.
+    /// Signs a query to the bank. The reply is the body to post.
     Question {
-        /// The other device that it is about, if it is about one.
+        /// The query's optional argument, such as another device's author ID.
         about: Option<String>,
     },
-    /// The bank has said what time it is.
+    /// Reports the bank's current time, for clock correction.
     Clock {
-        /// Unix milliseconds.
+        /// The bank's time, in Unix milliseconds.
         bank_ms: u64,
     },
-    /// A line is open: [`BANK`], or the one with the name of a box.
+    /// A WebSocket has opened. It is named [`BANK`], or after a village hub (box).
     Connected(String),
-    /// A frame has come on a line: the bytes.
+    /// A frame has arrived on the named connection. It is the call's binary data.
     Frame(String),
-    /// A line is gone.
+    /// The named connection has closed.
     Disconnected(String),
-    /// The owner carries for the box on that line. The bytes are its bank's answers, if there are any; a [`Reply::parcel`] follows.
+    /// Acts as a courier for the village hub on the named connection. The binary data holds any
+    /// bank responses to deliver; the hub's payments follow in a later [`Reply::parcel`].
     Carry(String),
-    /// The time of the last [`Reply::wake_ms`] has come.
+    /// The timer set by the last [`Reply::wake_ms`] has fired.
     Tick,
 }
 
-/// What the worker does next, in this order.
+/// The actions that the web worker must perform after a call, in field order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Reply {
-    /// What becomes durable first.
+    /// Log write to flush before anything else.
     pub write: Option<Write>,
-    /// The frames, each with its line and its length; they stand behind what is written.
+    /// Frames to send, as connection name and length. Their bytes follow the log write in the
+    /// binary data.
     pub frames: Vec<(String, usize)>,
-    /// The lines that are to be closed then.
+    /// Names of the connections to close afterwards.
     pub close: Vec<String>,
-    /// How many payments the parcel has that has come on the line of this call. It is the rest of the bytes.
+    /// Number of payments in a courier parcel that this call finished receiving. The parcel is the
+    /// rest of the binary data.
     pub parcel: Option<u32>,
-    /// What the page is answered.
+    /// The response for the page, on success.
     pub answer: Option<Value>,
-    /// Why it is not.
+    /// The error for the page, on failure.
     pub refused: Option<Problem>,
-    /// When to call again, by the phone's clock.
+    /// When to send the next tick, in Unix milliseconds by the phone's clock.
     pub wake_ms: Option<u64>,
     #[serde(skip)]
     bytes: Vec<u8>,
 }
 
-/// A piece of the log.
+/// A write to one of the two log files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Write {
-    /// Into the first file or the second: 0 or 1.
+    /// Index of the file: 0 or 1.
     pub file: usize,
-    /// At that place, where the file ends afterwards.
+    /// Byte offset to write at. The file is truncated to the end of the write.
     pub at: usize,
-    /// So many of the bytes.
+    /// Number of bytes to write, taken from the start of the reply's binary data.
     pub bytes: usize,
-    /// Whether the other file is emptied when this is durable.
+    /// Whether to empty the other file once this write is durable.
     pub empties_other: bool,
 }
 
 impl Call {
-    /// Reads a call and the bytes behind it.
+    /// Decodes a call, and returns it with the binary data that follows.
     ///
     /// # Errors
-    /// When it is none.
+    /// Fails if the input is truncated or is not a valid call.
     pub fn decode(said: &[u8]) -> Result<(Self, &[u8]), String> {
         let (length, rest) = said.split_first_chunk().ok_or("the call has no length prefix")?;
         let length = u32::from_le_bytes(*length) as usize;
@@ -124,14 +128,14 @@ impl Call {
         Ok((serde_json::from_slice(json).map_err(|error| error.to_string())?, bytes))
     }
 
-    /// The call as it is said.
+    /// Encodes the call as length-prefixed JSON, followed by `bytes`.
     pub fn encode(&self, bytes: &[u8]) -> Vec<u8> {
         framed(self, bytes)
     }
 }
 
 impl Reply {
-    /// Puts a piece of the log in front of all frames.
+    /// Sets the log write, placing its bytes before those of any frames.
     pub(crate) fn writes(&mut self, write: Write, bytes: Vec<u8>) {
         let frames = std::mem::replace(&mut self.bytes, bytes);
         self.bytes.extend(frames);
@@ -143,39 +147,39 @@ impl Reply {
         self.bytes.extend(frame);
     }
 
-    /// A parcel is whole. Nothing is sent in that call.
+    /// Attaches a complete courier parcel. No frames are sent in the same call.
     pub(crate) fn gives(&mut self, payments: u32, parcel: &[u8]) {
         self.parcel = Some(payments);
         self.bytes.extend(parcel);
     }
 
-    /// A refusal of the page's request.
+    /// Sets the error response to the page's request.
     pub(crate) fn refuses(&mut self, refusal: Refusal) {
         self.refused = Some(refusal.into());
     }
 
-    /// The log cannot be used.
+    /// Creates a 503 reply for a log that cannot be opened.
     pub(crate) fn unusable(error: LogError) -> Self {
         let mut reply = Self::default();
         reply.refuses(Refusal { status: 503, ..Refusal::input(error) });
         reply
     }
 
-    /// Worker and device do not understand each other.
+    /// Creates a reply for a malformed call from the worker.
     pub(crate) fn broken(error: &str) -> Self {
         let mut reply = Self::default();
         reply.refuses(Refusal::input(error));
         reply
     }
 
-    /// The reply behind its whole length.
+    /// Encodes the reply, prefixed with its total length.
     pub fn encode(&self) -> Vec<u8> {
         let said = framed(self, &self.bytes);
         let length = u32::try_from(said.len()).unwrap_or(u32::MAX);
         [&length.to_le_bytes()[..], &said].concat()
     }
 
-    /// What is written, and the frames.
+    /// Splits the binary data into the log write and the frames.
     pub fn parts(&self) -> (&[u8], Vec<&[u8]>) {
         let (written, mut rest) = self.bytes.split_at(self.write.map_or(0, |write| write.bytes));
         let frames = self.frames.iter().map(|(_, length)| {
@@ -188,7 +192,7 @@ impl Reply {
 }
 
 fn framed(what: &impl Serialize, bytes: &[u8]) -> Vec<u8> {
-    // Only what has no JSON fails: a map with other keys than texts.
+    // Serialisation could fail only for a map with non-string keys.
     let json = serde_json::to_vec(what).unwrap_or_default();
     let length = u32::try_from(json.len()).unwrap_or(u32::MAX);
     [&length.to_le_bytes()[..], &json, bytes].concat()

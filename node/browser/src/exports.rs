@@ -1,6 +1,6 @@
 //! WebAssembly exports: one allocates the input buffer, the other executes the call. Input and
 //! output are length-prefixed JSON followed by binary data ([`crate::call`]).
-#![allow(unsafe_code)] // Names that a linker keeps; nothing else here is unsafe.
+#![allow(unsafe_code)] // Needed only for `#[unsafe(no_mangle)]`.
 
 use crate::call::{Call, Reply};
 use crate::phone::Phone;
@@ -12,7 +12,8 @@ thread_local! {
     static ANSWERED: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Room for so many bytes, which the caller fills before it calls.
+/// Allocates an input buffer of `bytes` bytes, which the caller fills before calling
+/// [`hundi_call`].
 #[unsafe(no_mangle)]
 pub extern "C" fn hundi_room(bytes: usize) -> *mut u8 {
     SAID.with_borrow_mut(|said| {
@@ -21,7 +22,8 @@ pub extern "C" fn hundi_room(bytes: usize) -> *mut u8 {
     })
 }
 
-/// Carries out what was said. The answer begins with its whole length, and stays until the next call.
+/// Executes the call in the input buffer. Returns a pointer to the length-prefixed reply, valid
+/// until the next call.
 #[unsafe(no_mangle)]
 pub extern "C" fn hundi_call() -> *const u8 {
     let said = SAID.take();

@@ -7,47 +7,47 @@
 
 use thiserror::Error;
 
-/// The version that this code writes and reads.
+/// The log format version that this code reads and writes.
 pub const VERSION: u32 = 1;
 
 const MAGIC: [u8; 8] = *b"HUNDILOG";
-/// Magic, version, generation.
+/// Size of the file header: magic number, version and generation.
 const HEADER_BYTES: usize = 16;
 const CHECK_BYTES: usize = 8;
-/// Number, length, checksum.
+/// Size of a record header: record number, length and checksum.
 const RECORD_BYTES: usize = 8 + CHECK_BYTES;
 
-/// Why a log cannot be used.
+/// Error reading the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum LogError {
-    /// Newer code has written it.
+    /// The log was written in a newer format version.
     #[error(
         "this phone's wallet was opened by a newer version: close all its pages and open one again"
     )]
     Newer,
-    /// Something in the middle is not as it was written.
+    /// A record before the end of the log is corrupt.
     #[error(
         "this phone's wallet data is damaged at byte {at}, so it cannot pay: ask your bank to block this \
          device, and join again"
     )]
     Damaged {
-        /// Where.
+        /// Byte offset of the damage.
         at: usize,
     },
 }
 
-/// What a file holds.
+/// The parsed contents of one log file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contents {
-    /// Of two files the one with the higher generation counts.
+    /// Compaction counter. Of the two files, the one with the higher generation is current.
     pub generation: u32,
-    /// What the records say, in order; the first one has all that counted when the file was begun.
+    /// Record payloads, in order. The first is a snapshot of the state when the file was started.
     pub records: Vec<Vec<u8>>,
-    /// Where the next record goes: what stands behind it was never acknowledged.
+    /// Offset at which to append the next record. Any bytes after it were never acknowledged.
     pub end: usize,
 }
 
-/// The beginning of a file whose first record is `all`.
+/// Encodes the start of a new log file: the header, and the snapshot `all` as its first record.
 pub fn begin(generation: u32, all: &[u8]) -> Vec<u8> {
     let mut file = MAGIC.to_vec();
     file.extend(VERSION.to_le_bytes());
@@ -56,7 +56,7 @@ pub fn begin(generation: u32, all: &[u8]) -> Vec<u8> {
     file
 }
 
-/// The record with that number.
+/// Encodes one record with its number, length and checksum.
 pub fn record(generation: u32, number: u32, content: &[u8]) -> Vec<u8> {
     let length = u32::try_from(content.len()).unwrap_or(u32::MAX);
     let mut record = [number.to_le_bytes(), length.to_le_bytes()].concat();
@@ -73,7 +73,7 @@ fn check(generation: u32, number: u32, content: &[u8]) -> [u8; CHECK_BYTES] {
     check
 }
 
-/// Reads a file; nothing when it was never finished beginning.
+/// Parses a log file. Returns `None` if its header or first record is incomplete.
 ///
 /// # Errors
 /// See [`LogError`].
@@ -91,7 +91,8 @@ pub fn read(file: &[u8]) -> Result<Option<Contents>, LogError> {
         contents.records.push(content.to_vec());
         contents.end += RECORD_BYTES + content.len();
     }
-    // A record behind what cannot be read was acknowledged, and so was what cannot be read.
+    // A valid record after an unreadable one means that the unreadable one was acknowledged:
+    // corruption, not a torn tail.
     let known = contents.records.len();
     let later = (contents.end + 1..file.len()).any(|at| {
         let number = file.get(at..at + 4).and_then(|it| it.try_into().ok()).map(u32::from_le_bytes);
@@ -108,7 +109,8 @@ pub fn read(file: &[u8]) -> Result<Option<Contents>, LogError> {
     Ok((known > 0 && header[..8] == MAGIC).then_some(contents))
 }
 
-/// What the record with that number says, if it stands there whole.
+/// Returns the payload of record `number` at offset `at`, if it is complete and its checksum
+/// matches.
 fn next(file: &[u8], generation: u32, number: usize, at: usize) -> Option<&[u8]> {
     let (head, rest) = file.get(at..)?.split_first_chunk::<RECORD_BYTES>()?;
     let number = u32::try_from(number).ok()?;

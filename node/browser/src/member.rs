@@ -27,14 +27,14 @@ use hundi_transports::socket::{End, Event};
 use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
-/// A phone keeps what is its own and nothing else: of a position of so many bits there is one author.
+/// Narrows the replication scope to a single author, so a phone stores only its own records.
 const SCOPE_BITS: u8 = 64;
-/// Links at once: the bank's, those of some boxes, and one for a code that is held to the camera.
+/// Maximum simultaneous links: the bank, a few village hubs, and one for scanned QR codes.
 const LINKS_MAX: usize = 8;
-/// How often the other end hears that the phone is there.
+/// Interval between keep-alive frames, in milliseconds.
 const KEEP_ALIVE_MS: u64 = 25_000;
 
-/// Who this device is.
+/// The device's keys, bank and enrolment, as stored in the log.
 #[derive(Clone, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Identity {
     pub(crate) bank: u16,
@@ -44,7 +44,7 @@ pub(crate) struct Identity {
     pub(crate) enrolment: Enrolment,
 }
 
-/// Why what is stored makes no device.
+/// Error restoring the device from its stored state.
 #[derive(Debug, Error)]
 pub(crate) enum MemberError {
     #[error("the bank's network cannot be read: {0}")]
@@ -61,14 +61,14 @@ impl Identity {
     }
 }
 
-/// The link on one line.
+/// State of the link on one WebSocket connection.
 struct Link {
     id: LinkId,
     end: End,
     said_ms: u64,
-    /// Who has to be at the other end, unless that is the bank.
+    /// The village hub (box) expected at the other end; `None` for the bank.
     near: Option<BoxName>,
-    /// Whether that box has proved its key.
+    /// Whether the hub has authenticated with the expected key.
     is_proved: bool,
     parcel: ParcelReceiver,
 }
@@ -90,7 +90,7 @@ pub(crate) struct CallContext {
 }
 
 impl CallContext {
-    /// Fresh bytes for one purpose.
+    /// Derives 32 new random bytes from the call's entropy.
     pub(crate) fn draw(&mut self) -> [u8; 32] {
         self.entropy = blake3::derive_key("hundi 2026 browser entropy", &self.entropy);
         blake3::derive_key("hundi 2026 browser draw", &self.entropy)
@@ -101,10 +101,11 @@ impl CallContext {
     }
 }
 
+/// A device that has keys: its engine and open connections.
 pub(crate) struct Member {
     pub(crate) network: Network,
     engine: Engine,
-    /// The lines of boxes on which another key was proved.
+    /// Names of the hub connections on which an unexpected key authenticated.
     pub(crate) replaced: BTreeSet<String>,
     lines: BTreeMap<String, Link>,
     links: u64,
@@ -113,7 +114,7 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    /// The device as its store has it.
+    /// Restores the device from its store.
     pub(crate) fn open(identity: &Identity, store: &Store) -> Result<Self, MemberError> {
         let network = Network::decode(&identity.genesis)?;
         let keys = identity.keys();
@@ -149,7 +150,7 @@ impl Member {
         self.lines.get(BANK).is_some_and(|link| peers.iter().any(|peer| peer.link == link.id))
     }
 
-    /// The boxes that it pays through: each has proved its key, and a session with it has ended.
+    /// Returns the usable village hubs: those that have authenticated and completed a sync session.
     pub(crate) fn boxes(&self) -> impl Iterator<Item = &BoxName> {
         let peers = self.engine.peers();
         let is_met = move |id| peers.iter().any(|peer| peer.link == id && peer.in_sync.is_some());
@@ -157,20 +158,21 @@ impl Member {
         links.filter_map(|link| link.near.as_ref())
     }
 
-    /// When to be called again.
+    /// Returns the time of the next engine timer or keep-alive.
     pub(crate) fn wake_ms(&self) -> Option<u64> {
         let alive = self.lines.values().map(|link| link.said_ms + KEEP_ALIVE_MS);
         self.wake_ms.into_iter().chain(alive).min()
     }
 
-    /// All that was given out is durable: the worker calls again only then.
+    /// Notifies the engine that all writes so far are durable. The worker flushes them before
+    /// making another call.
     pub(crate) fn durable(&mut self, store: &Store) {
         let number = self.given;
-        // It has nothing to say to this.
+        // This input produces no outputs.
         let _none = self.engine.handle(0, [0; 32], Input::Persisted { number }, store);
     }
 
-    /// A line is open.
+    /// Starts the handshake on a newly opened connection.
     pub(crate) fn connect(
         &mut self,
         at: &mut CallContext,
@@ -246,7 +248,8 @@ impl Member {
         }
     }
 
-    /// Leaves a bank's answers at a box, and asks for its parcel.
+    /// As a courier, delivers the bank's responses to a village hub and requests its parcel of
+    /// pending payments.
     pub(crate) fn carry(
         &mut self,
         at: &CallContext,
@@ -261,7 +264,8 @@ impl Member {
         }
     }
 
-    /// Whoever answers at the address of a box, and is not that box, hears of nobody whom this phone pays.
+    /// Checks the key that a hub authenticated with, and closes the connection on a mismatch. An
+    /// impostor must not learn whom this phone pays.
     fn proved(&mut self, id: LinkId, author: &AuthorId, reply: &mut Reply) {
         let Some((line, link)) = self.lines.iter_mut().find(|(_, link)| link.id == id) else {
             return;
@@ -276,7 +280,7 @@ impl Member {
         }
     }
 
-    /// Takes what was read from another phone's screen.
+    /// Passes the contents of scanned QR codes to the engine over a temporary link.
     pub(crate) fn hear(
         &mut self,
         at: &mut CallContext,
@@ -308,7 +312,7 @@ impl Member {
         self.handle(at, Input::Tick, store, reply);
     }
 
-    /// Has the engine do something, and says what came of it.
+    /// Executes an order's engine commands and returns its result.
     pub(crate) fn carry_out<T>(
         &mut self,
         at: &mut CallContext,
@@ -325,7 +329,7 @@ impl Member {
         tell(answer, &self.engine, store.store)
     }
 
-    /// Hands one input to the engine and notes what follows: the worker carries it out in order.
+    /// Passes one input to the engine, and adds the resulting actions to `reply` for the worker.
     fn handle(
         &mut self,
         at: &mut CallContext,
@@ -374,7 +378,7 @@ impl Member {
                 }
                 Output::Answer { answer, .. } => said = Some(answer),
                 Output::WakeAt { ms } => self.wake_ms = Some(ms),
-                // Nobody listens beside the page, which looks for itself; and a page has no gossip.
+                // Unused in a browser: the page polls for changes, and there is no gossip.
                 Output::Event { .. } | Output::Publish { .. } | Output::GossipVerdict { .. } => {}
             }
         }
@@ -382,7 +386,7 @@ impl Member {
     }
 }
 
-/// The store, and what of it is not in the log yet.
+/// The in-memory store, with the writes that have not yet been appended to the log.
 pub(crate) struct Log<'a> {
     pub(crate) store: &'a mut Store,
     pub(crate) fresh: &'a mut Vec<Write>,

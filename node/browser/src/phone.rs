@@ -15,21 +15,23 @@ use hundi_service::near::BoxName;
 use hundi_service::{Refusal, codes, online, vouchers};
 use serde_json::Value;
 
-/// A file is begun anew when it is so long, and three times as long as what counts in it.
+/// The log is compacted once it reaches this size, in bytes, and is three times the size of its
+/// initial snapshot.
 const LOG_BYTES_MIN: usize = 256 * 1024;
-/// The first record of the first file is shorter: a longer file in which nothing can be read is a damaged one.
+/// Upper bound on the first file's first record, in bytes. A longer file with no readable record is
+/// damaged, not merely unfinished.
 const BEGINNING_BYTES_MAX: usize = 64 * 1024;
 
-/// What one record of the log has: all of it, or what is new.
+/// One state change in the log. A record holds a list of these: a full snapshot or new changes.
 #[derive(BorshSerialize, BorshDeserialize)]
 enum Entry {
     Identity(Identity),
-    /// How far the phone's clock is ahead of its bank's, milliseconds.
+    /// How far the phone's clock is ahead of the bank's, in milliseconds.
     Clock(i64),
     Write(Write),
 }
 
-/// A whole device. It knows nothing before it was opened.
+/// A complete browser device. It is empty until [`CallKind::Open`] restores its state.
 #[derive(Default)]
 pub struct Phone {
     store: Store,
@@ -37,17 +39,20 @@ pub struct Phone {
     member: Option<Member>,
     clock_ahead_ms: i64,
     codes: codes::Reader,
-    /// The file that is appended to, its generation, its next record, its length, and the length it had when it began.
+    /// Index of the log file being appended to.
     file: usize,
     generation: u32,
+    /// Number of the next record.
     number: u32,
+    /// Length of the current file, in bytes.
     end: usize,
+    /// Size of the current file's initial snapshot, in bytes.
     begun: usize,
     fresh: Vec<Entry>,
 }
 
 impl Phone {
-    /// Takes what happened. `bytes` are what [`CallKind`] says.
+    /// Handles one call from the web worker. The meaning of `bytes` depends on the [`CallKind`].
     pub fn call(&mut self, call: Call, bytes: &[u8]) -> Reply {
         let mut entropy = [0; 32];
         let decoded = HEXLOWER_PERMISSIVE.decode(call.entropy.as_bytes());
@@ -109,7 +114,7 @@ impl Phone {
         now_ms.saturating_sub_signed(self.clock_ahead_ms)
     }
 
-    /// Does something with the device, if there is one.
+    /// Runs `act` on the device state, if keys exist, and queues its writes for the log.
     fn with(&mut self, act: impl FnOnce(&mut Member, &mut Log<'_>)) -> Result<Value, Refusal> {
         let mut fresh = Vec::new();
         if let Some(member) = &mut self.member {
@@ -119,7 +124,7 @@ impl Phone {
         Ok(Value::Null)
     }
 
-    /// Reads the log from both files.
+    /// Restores the state from the newer of the two log files.
     fn open(&mut self, files: (&[u8], &[u8])) -> Result<(), LogError> {
         *self = Self::default();
         let held = [log::read(files.0)?, log::read(files.1)?];
@@ -150,7 +155,7 @@ impl Phone {
         }
     }
 
-    /// Starts the device that the log has.
+    /// Starts the engine, if the log contains an identity.
     fn start(&mut self, at: &mut CallContext, reply: &mut Reply) -> Result<(), Refusal> {
         let Some(identity) = &self.identity else { return Ok(()) };
         let member = Member::open(identity, &self.store);
@@ -212,7 +217,7 @@ impl Phone {
         }
     }
 
-    /// Makes the keys, once, and says what to post to the bank.
+    /// Generates keys on first use, and returns the enrolment request to post to the bank.
     fn join(
         &mut self,
         at: &mut CallContext,
@@ -266,14 +271,14 @@ impl Phone {
         }
     }
 
-    /// Everything that counts, as one record.
+    /// Encodes the whole current state as one log record.
     fn all(&self) -> Vec<u8> {
         let identity = self.identity.clone().map(Entry::Identity);
         let entries = identity.into_iter().chain([Entry::Clock(self.clock_ahead_ms)]);
         encode(entries.chain(self.store.all().into_iter().map(Entry::Write)).collect())
     }
 
-    /// Writes what is new behind the rest, or all that counts into the other file.
+    /// Appends pending changes to the log, or compacts it by writing a snapshot to the other file.
     fn write(&mut self, reply: &mut Reply) {
         let fresh = std::mem::take(&mut self.fresh);
         if fresh.is_empty() {
@@ -299,6 +304,6 @@ impl Phone {
 }
 
 fn encode(entries: Vec<Entry>) -> Vec<u8> {
-    // Writing into memory does not fail.
+    // Writing to a `Vec` cannot fail.
     borsh::to_vec(&entries).unwrap_or_default()
 }

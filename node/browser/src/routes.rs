@@ -13,18 +13,18 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// A device, and the call in which it is asked.
+/// The device state and call context needed to handle one wallet API request.
 pub(crate) struct Device<'a> {
     pub(crate) member: &'a mut Member,
     pub(crate) log: Log<'a>,
     pub(crate) codes: &'a mut codes::Reader,
-    /// The address of its bank's page.
+    /// Origin of the bank's wallet page.
     pub(crate) origin: &'a str,
     pub(crate) at: &'a mut CallContext,
     pub(crate) reply: &'a mut Reply,
 }
 
-/// One request on its way through the table. One with a body is a `POST`.
+/// One request being matched against the route table. A request with a body is a `POST`.
 struct RouteDispatch<'a> {
     device: Device<'a>,
     path: &'a str,
@@ -70,7 +70,7 @@ impl<'a> Device<'a> {
 }
 
 impl<'a> RouteDispatch<'a> {
-    /// Answers, if that is what was asked.
+    /// Runs `answer` if the request is still unhandled and matches the method and `pattern`.
     fn route(
         mut self,
         is_post: bool,

@@ -46,7 +46,7 @@ impl Store {
         self.state.iter()
     }
 
-    /// What makes a store like this one.
+    /// Returns the writes that would recreate this store.
     pub(crate) fn all(&self) -> Vec<Write> {
         let items =
             self.items().map(|(key, bytes)| Write::Item { key: *key, bytes: bytes.clone() });

@@ -10,12 +10,15 @@ use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::request::{HINT_BYTES_MAX, HINTS_MAX, PaymentRequest};
 
-/// Something to ask, and what answers it.
+/// A command with a statically known response type.
+///
+/// Convert it into a [`Command`], submit it as [`crate::Input::Command`], and pass the resulting
+/// [`Answer`] to [`Ask::read`].
 pub trait Ask: Into<Command> {
-    /// The answer.
+    /// The command's response type.
     type Answer;
 
-    /// Reads the engine's answer to it; none if that answers something else.
+    /// Extracts the typed response. Returns `None` if `answer` belongs to another kind of command.
     fn read(answer: Answer) -> Option<Self::Answer>;
 }
 
@@ -52,90 +55,105 @@ answered! {
     Recall: Result<Vec<Hash>, PayError>,
 }
 
-/// Ask for money: makes a payment request to show.
+/// Creates a payment request to show to a payer, for example as a QR code.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Request {
-    /// In this currency; none takes that of the author's grants.
+    /// The currency, which must be that of this device's grants. `None` selects that currency.
     pub currency: Option<Currency>,
-    /// This much; none lets the payer say.
+    /// The amount to request. `None` lets the payer choose.
     pub amount: Option<Amount>,
-    /// What for.
+    /// A description of the payment, for the payer.
     pub memo: Text<MEMO_BYTES_MAX>,
-    /// Seconds from now until it is not accepted any more.
+    /// Seconds from now until the request expires.
     pub expires_s: u32,
-    /// Whether many payments may answer it (a poster on the wall) and not one alone.
+    /// Whether the request accepts any number of payments, like a printed QR code, instead of one.
     pub standing: bool,
-    /// Addresses at which this node can be reached on the local network.
+    /// Addresses at which the payer can reach this node on the local network.
     pub hints: List<Text<HINT_BYTES_MAX>, HINTS_MAX>,
 }
 
-/// Pay a request. Paying one request again returns the payment that was made for it.
+/// Pays a payment request, and responds with the payment's id.
+///
+/// The command is idempotent: unless `again` is set, paying the same request twice returns the
+/// first payment.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Pay {
-    /// The request.
+    /// The payee's request.
     pub request: PaymentRequest,
-    /// How much, where the request leaves it open.
+    /// The amount to pay. Required if the request has none, and otherwise `None` or equal to the
+    /// request's.
     pub amount: Option<Amount>,
-    /// A word to the payee; none repeats the request's.
+    /// A note for the payee. `None` copies the request's memo.
     pub memo: Option<Text<MEMO_BYTES_MAX>>,
-    /// What for, by the network's numbering; 0 when not stated.
+    /// The spending category, in the network's numbering, or 0 if unspecified.
     pub category: u8,
-    /// Pay although a payment was made for this request before (a standing request).
+    /// Whether to make a new payment even if this device has already paid the request, as a
+    /// standing (reusable) request allows.
     pub again: bool,
 }
 
-/// Return a received payment, or part of it, to its payer.
+/// Refunds all or part of a received payment, and responds with the refund's id.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Refund {
-    /// The payment's id, as in the history.
+    /// The id of the payment to refund, as in [`crate::wallet::PaymentView::id`].
     pub payment: Hash,
-    /// How much; none returns all that is left.
+    /// The amount to refund. `None` refunds the remainder.
     pub sum: Option<Amount>,
-    /// What has been returned of it, as far as whoever asks knows: asking twice returns nothing twice.
+    /// The total that the caller believes is already refunded. If earlier refunds add up to another
+    /// amount, the command fails with [`RefundError::Already`], so a retry cannot refund twice.
     pub returned: Amount,
-    /// A word to the payer.
+    /// A note for the payer.
     pub memo: Text<MEMO_BYTES_MAX>,
 }
 
-/// End the grant in use: the bank returns what was not promised.
+/// Closes the newest spending grant, so that the bank releases its unspent reserve.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Close;
 
-/// Ask the bank, over the mesh, for the next grant.
+/// Signs a request for the next spending grant, which travels to the bank over the mesh.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct RequestGrant {
-    /// The limit asked for.
+    /// The requested offline limit.
     pub limit: Amount,
 }
 
-/// Take items (from a file, or from the bank that this node belongs to) as if they had arrived
-/// on a link, and forward what is new.
+/// Imports items, for example from a file or from this node's own bank, and forwards the new ones.
+/// Items are verified as if a peer had sent them.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Publish {
-    /// Encoded items, at most [`crate::limits::PUBLISH_ITEMS_MAX`]; others are not looked at.
+    /// Encoded items. Any beyond [`crate::limits::PUBLISH_ITEMS_MAX`] are ignored.
     pub items: Vec<Vec<u8>>,
 }
 
-/// Send a peer what it is owed: behind one another, and nobody else. Only between two sessions, when the
-/// peer takes whatever comes; [`crate::Peer::told`] says when it has.
+/// Sends a batch of items, in order, to one peer. A gateway uses it to notify a payee of decided
+/// payments.
+///
+/// It works only between sync sessions, after the link's first one has ended. The response is the
+/// batch's number on that link, or `None` if nothing was sent. Delivery is confirmed once
+/// [`crate::Peer::told`] reaches that number.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Tell {
-    /// The link.
+    /// The link to send on.
     pub link: LinkId,
-    /// Encoded items, at most [`crate::limits::PUBLISH_ITEMS_MAX`].
+    /// Encoded items. Any beyond [`crate::limits::PUBLISH_ITEMS_MAX`] are ignored.
     pub items: Vec<Vec<u8>>,
 }
 
-/// Take back a request: whoever pays it later gets a signed refusal, and the money returns.
+/// Cancels an unpaid payment request. Later payments of it get a signed refusal, which returns the
+/// money to their payers.
+///
+/// If the request is already paid, nothing changes and the response is that payment's id.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Withdraw {
-    /// Which one.
+    /// The request to cancel.
     pub request: RequestId,
 }
 
-/// Have money of the limit go back to the account, by payments of this device to its own author.
+/// Moves money from the offline limit back to the bank account, through payments from this device
+/// to itself.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Recall {
-    /// How much, with what was recalled before and is not decided yet.
+    /// The total to recall. Earlier recalls that the bank has not decided yet count towards it, so
+    /// a retry does not recall twice.
     pub amount: Amount,
 }

@@ -1,4 +1,4 @@
-//! Store-and-forward message board for groups, hosted by gateways and boxes.
+//! Store-and-forward message board for groups, hosted by gateways and village hubs.
 //!
 //! Members post encrypted parcels. Each parcel holds its sender's full view of the group, so the
 //! board stores only the latest per member and reads only the [`Label`]. If the board drops data,
@@ -13,89 +13,90 @@ use hundi_ledger::sign::{self, SecretKey};
 use hundi_ledger::sort::OrderBy;
 use thiserror::Error;
 
-/// Bytes of a parcel: twice what a group may grow to by one member's edits.
+/// Maximum size of a parcel's ciphertext, in bytes: twice the size to which one member's edits may
+/// grow a group.
 pub const PARCEL_BYTES_MAX: usize = 256 * 1024;
-/// Bytes of a question or an answer.
+/// Maximum size of an encoded [`Question`] or [`Answer`], in bytes.
 pub const MESSAGE_BYTES_MAX: usize = PARCEL_BYTES_MAX + 8 * 1024;
-/// Parcels of one group. The oldest goes for a new sender's.
+/// Maximum number of parcels stored per group. A new sender's parcel evicts the oldest.
 pub const PARCELS_MAX: usize = 64;
-/// People who have ever been in one group.
+/// Maximum number of members of a group, including former ones.
 pub const PEOPLE_MAX: usize = 250;
-/// Seconds for which a parcel is kept.
+/// Retention period of a parcel, in seconds.
 pub const KEPT_SECONDS: u64 = 90 * 86_400;
 
-/// A group: random, and known only to those who were invited.
+/// A group's random id, known only to invited members.
 pub type GroupId = [u8; 16];
-/// A member, in few bytes.
+/// A short hash of a member's keys, from [`Sender::id`].
 pub type MemberId = [u8; 6];
-/// The stamp of each member's last edit that somebody has.
+/// The logical timestamp of the latest known edit by each member.
 pub type VersionVector = BTreeMap<MemberId, u32>;
 
-/// The keys that a member has for one group alone.
+/// A member's public keys, which are specific to one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Sender {
-    /// Signs its parcels.
+    /// The key that verifies the member's parcels.
     pub key: PublicKey,
-    /// Opens those of others.
+    /// The member's encryption key, whose secret half decrypts other members' parcels.
     pub sealing: SealingKey,
 }
 
 impl Sender {
-    /// What the group knows it by.
+    /// Returns the member's id within the group.
     pub fn id(&self) -> MemberId {
         let hash = blake3::derive_key("hundi 2026 member of a group", &codec::encode(self));
         core::array::from_fn(|at| hash[at])
     }
 }
 
-/// The outside of a parcel.
+/// The unencrypted metadata of a parcel.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Label {
-    /// For which group.
+    /// The group that the parcel belongs to.
     pub group: GroupId,
-    /// From whom.
+    /// The member that posted the parcel.
     pub sender: Sender,
-    /// Which edits are in it.
+    /// The edits that the parcel contains.
     pub seen: VersionVector,
-    /// How often somebody has joined or left.
+    /// The membership version: the number of joins and departures so far.
     pub roster: u16,
 }
 
 impl Label {
-    /// Grows with each parcel of one sender.
+    /// Returns a version number that increases with each parcel from the same sender.
     pub fn number(&self) -> u64 {
         self.seen.values().copied().map(u64::from).sum()
     }
 
-    /// Whether it takes the place of the same sender's parcel that is there.
+    /// Returns whether this label is a newer version of `held`, from the same sender.
     pub fn replaces(&self, held: &Label) -> bool {
         self.sender == held.sender && self.number() > held.number()
     }
 }
 
-/// Whether whoever has seen `one` has all edits of `other`.
+/// Returns whether `one` includes every edit in `other`.
 pub fn covers(one: &VersionVector, other: &VersionVector) -> bool {
     other.iter().all(|(member, stamp)| one.get(member) >= Some(stamp))
 }
 
-/// What one member knows of a group, for the others.
+/// One member's view of a group, encrypted for the other members and signed.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Parcel {
-    /// What a board reads.
+    /// The metadata, which the board can read.
     pub label: Label,
-    /// What only members read.
+    /// The ciphertext, which only members can decrypt.
     pub sealed: Vec<u8>,
     signature: Signature,
 }
 
 impl Parcel {
-    /// Signs one.
+    /// Creates a parcel and signs it with the sender's `key`.
     pub fn new(label: Label, sealed: Vec<u8>, key: &SecretKey) -> Self {
         let signature = key.sign(&signed(&label, &sealed));
         Self { label, sealed, signature }
     }
 
-    /// Whether its sender has made it so, within the limits.
+    /// Returns whether the parcel is within the size limits and has a valid signature.
     pub fn is_sound(&self) -> bool {
         let Self { label, sealed, signature } = self;
         sealed.len() <= PARCEL_BYTES_MAX
@@ -109,36 +110,40 @@ fn signed(label: &Label, sealed: &[u8]) -> Hash {
     Hash(*hasher.update(&codec::encode(label)).update(sealed).finalize().as_bytes())
 }
 
-/// What a member says at a board.
+/// A member's sync request to a board.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Question {
-    /// The label that its own parcel would have now.
+    /// The label that the member's parcel would have now.
     pub has: Label,
-    /// Whose parcels it cannot use, up to which [`Label::number`].
+    /// Senders whose parcels the member cannot use, each with the highest [`Label::number`] to
+    /// skip.
     pub skips: BTreeMap<MemberId, u64>,
-    /// Its parcel, after the board has said that it wants one.
+    /// The member's parcel, included once the board has set [`Answer::wants`].
     pub parcel: Option<Parcel>,
 }
 
-/// What a board answers.
+/// A board's response to a [`Question`].
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answer {
-    /// One with edits that the member lacks. It asks again until there is none.
+    /// A parcel with edits that the member lacks. The member repeats its request until this is
+    /// `None`.
     pub parcel: Option<Parcel>,
-    /// Whether the member has something that others would not find here.
+    /// Whether the member should upload its parcel, because the board lacks some of its edits or
+    /// its membership version.
     pub wants: bool,
 }
 
-/// Why a message is not taken.
+/// Error for a malformed, oversized or wrongly signed board message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("invalid group message: reload the page")]
 pub struct InvalidBoardMessage;
 
 impl Question {
-    /// Reads one. Its parcel is sound, and the asker's own.
+    /// Decodes a request and verifies its parcel, if it has one.
     ///
     /// # Errors
-    /// When it is none.
+    /// Returns [`InvalidBoardMessage`] if `bytes` is malformed, or if the parcel is invalid or its
+    /// label differs from [`Question::has`].
     pub fn decode(bytes: &[u8]) -> Result<Self, InvalidBoardMessage> {
         let question: Self =
             codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| InvalidBoardMessage)?;
@@ -150,7 +155,8 @@ impl Question {
         }
     }
 
-    /// Of the labels that a board has for the group: whose parcel it gives, and [`Answer::wants`].
+    /// Selects the response, given the labels that the board holds for the group. Returns the
+    /// sender of the parcel to send, if any, and the value of [`Answer::wants`].
     pub fn choose(&self, held: &[Label]) -> (Option<MemberId>, bool) {
         let is_skipped = |it: &Label| self.skips.get(&it.sender.id()) >= Some(&it.number());
         let usable: Vec<&Label> = held.iter().filter(|it| !is_skipped(it)).collect();
@@ -158,62 +164,65 @@ impl Question {
         let given = news.max_by_key(|it| it.number()).map(|it| it.sender.id());
         let is_there =
             |(member, stamp)| usable.iter().any(|it: &&Label| it.seen.get(member) >= Some(stamp));
-        // Whoever was away believes only those whom it knows, so each member says who has come and gone.
+        // A returning member trusts only senders that it already knows, so every member must post
+        // the current membership.
         let own = held.iter().find(|it| it.sender == self.has.sender);
         let is_told = own.is_some_and(|it| it.roster >= self.has.roster);
         (given, !is_told || !self.has.seen.iter().all(is_there))
     }
 }
 
-/// A parcel's label on a board, with the time at which it came.
+/// A stored parcel's label and arrival time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimestampedLabel {
-    /// The label.
+    /// The parcel's label.
     pub label: Label,
-    /// Unix seconds.
+    /// The arrival time, in Unix seconds.
     pub at: u64,
 }
 
 impl TimestampedLabel {
-    /// Whether it has been there for too long. A clock that was set back by as much ends it, too.
+    /// Returns whether the parcel has expired at `now` (Unix seconds). It also expires if the clock
+    /// was set back by more than [`KEPT_SECONDS`].
     pub fn is_over(&self, now: u64) -> bool {
         now.abs_diff(self.at) > KEPT_SECONDS
     }
 }
 
-/// Where a board keeps its parcels. Every call may block.
+/// Storage backend for a board. Every method may block.
 pub trait Board {
-    /// Why it cannot.
+    /// The backend's error type.
     type Error;
 
-    /// What it has for a group.
+    /// Lists the labels of a group's stored parcels.
     ///
     /// # Errors
-    /// See [`Board::Error`].
+    /// Returns [`Board::Error`] if the storage fails.
     fn pinned(&self, group: &GroupId) -> Result<Vec<TimestampedLabel>, Self::Error>;
 
-    /// One of those parcels, unless it is lost.
+    /// Reads a sender's parcel. Returns `None` if it is missing.
     ///
     /// # Errors
-    /// See [`Board::Error`].
+    /// Returns [`Board::Error`] if the storage fails.
     fn parcel(&self, group: &GroupId, sender: &MemberId) -> Result<Option<Parcel>, Self::Error>;
 
-    /// Keeps one, in the place of its sender's last.
+    /// Stores a parcel that arrived at `now` (Unix seconds), replacing its sender's previous one.
     ///
     /// # Errors
-    /// See [`Board::Error`].
+    /// Returns [`Board::Error`] if the storage fails.
     fn keep(&mut self, parcel: &Parcel, now: u64) -> Result<(), Self::Error>;
 
-    /// Forgets one.
+    /// Deletes a sender's parcel.
     ///
     /// # Errors
-    /// See [`Board::Error`].
+    /// Returns [`Board::Error`] if the storage fails.
     fn forget(&mut self, group: &GroupId, sender: &MemberId) -> Result<(), Self::Error>;
 
-    /// Takes what a member brings, and answers it.
+    /// Handles a request from [`Question::decode`]: stores its parcel if that is new, and returns
+    /// the response.
     ///
     /// # Errors
-    /// See [`Board::Error`].
+    /// Returns [`Board::Error`] if the storage fails.
     fn answer(&mut self, question: &Question, now: u64) -> Result<Answer, Self::Error> {
         let Label { group, sender, .. } = &question.has;
         let mut pinned = self.pinned(group)?;
@@ -242,7 +251,7 @@ pub trait Board {
     }
 }
 
-/// A board that is lost with its process, for tests and simulations.
+/// An in-memory [`Board`], for tests and simulations.
 #[derive(Clone, Debug, Default)]
 pub struct InMemory(pub BTreeMap<(GroupId, MemberId), (u64, Parcel)>);
 

@@ -1,10 +1,11 @@
-//! Counters of the limits that the engine has reached, so that none degrades service unseen.
+//! Counters of how often each resource limit was reached, so that operators can see degraded
+//! service.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::replica::Replica;
 
-/// A limit whose excess is dropped or deferred.
+/// A resource limit beyond which work is dropped or deferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cap {
     AlertSync,
@@ -26,7 +27,7 @@ pub(crate) enum Cap {
 }
 
 impl Cap {
-    /// The name in `status` and the metrics.
+    /// Returns the limit's name in `status` output and metrics.
     fn name(self) -> &'static str {
         match self {
             Cap::AlertSync => "alert_sync",
@@ -57,7 +58,7 @@ impl CapCounters {
         reached.into_iter().for_each(|cap| *self.0.entry(cap).or_default() += 1);
     }
 
-    /// The non-zero counts, including the replica's.
+    /// Returns the non-zero counts by name, including the replica's overflow counts.
     pub(crate) fn with(&self, replica: &Replica) -> Vec<(&'static str, u64)> {
         let overflows = replica.overflows();
         let of_replica = [

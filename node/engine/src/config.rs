@@ -2,26 +2,32 @@
 
 use crate::limits::{LINKS_MAX, RESIDENT_AUTHORS_MAX, SYNC_INTERVAL_MS};
 
-/// How this engine behaves.
+/// Engine settings. The defaults suit a node that replicates all authors.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Milliseconds between sync sessions on one link; doubles on quiet links, up to eight times.
+    /// Interval between sync sessions on a link, in milliseconds. On an idle link it backs off to
+    /// eight times this value.
     pub sync_interval_ms: u64,
-    /// Whether to prove the author's key on every link. Peers then know who is near, and give
-    /// others' entries without a budget.
+    /// Whether to authenticate to peers with the wallet's key. Peers then learn which device is
+    /// nearby, and do not rate-limit the third-party entries that they send it.
     pub prove_links: bool,
-    /// What a device with a small budget keeps of others: the payments of one in 2ⁿ authors, its own
-    /// among them; 0 for those of all. Freezes and proofs are kept of everybody.
+    /// Sharding for devices with little storage: replicate the payments of one in 2ⁿ authors,
+    /// including this device's own. 0 replicates all authors. Freezes and double-spend proofs are
+    /// kept for every author regardless.
     pub scope_bits: u8,
-    /// Whether to report, with [`crate::Event::Intake`], what a bank wants although no relay carries it.
+    /// Whether to emit [`crate::Event::Intake`] for valid entries that relays do not carry. A
+    /// gateway sets this so that its bank sees them.
     pub intake: bool,
-    /// Whether this node is a village's box: it keeps payments for the pages that they pay, and gives parcels to couriers.
+    /// Whether this node is a village hub (box), which holds payments for absent web wallets and
+    /// packs parcels for couriers to take to the bank.
     pub is_box: bool,
-    /// Authors kept in memory between calls; the others are read when they are asked for.
+    /// Maximum number of authors cached in memory between calls. Others are read from the store on
+    /// demand.
     pub resident_authors: usize,
-    /// Links served at once, at most [`LINKS_MAX`].
+    /// Maximum number of fully served links, capped at [`LINKS_MAX`].
     pub links: usize,
-    /// Phones that a gateway holds besides, which hear only what concerns them.
+    /// Maximum number of additional phones that a gateway keeps connected, capped at
+    /// [`crate::limits::CROWD_MAX`]. They are pushed only the items that concern them.
     pub crowd: usize,
 }
 

@@ -7,100 +7,106 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{AuthorId, BankNumber, Signature};
 use hundi_ledger::replica::Key;
 
-/// An instruction for [`crate::Engine::control`]. Unless it says otherwise, none is stored: repeat
-/// them after a restart.
+/// An instruction for [`crate::Engine::control`]. Instructions are not persisted unless stated, so
+/// repeat them after a restart.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum Control {
-    /// Act as a bank's gateway and filter outgoing records per peer. Send this before any link
-    /// comes up.
+    /// Acts as a bank's gateway, which sends each peer only the records that concern it. Send this
+    /// before any link comes up.
     Filter {
         /// The gateway's bank.
         bank: BankNumber,
-        /// The peers that are exempt.
+        /// The peers that are exempt from the filter.
         full_sync: FullSync,
     },
-    /// Assign a role to a link. It may directly precede the link's [`crate::Input::LinkUp`], and
-    /// must for [`LinkRole::Uplink`].
+    /// Assigns a role to a link. Send it while the link is up or directly before its
+    /// [`crate::Input::LinkUp`]. [`LinkRole::Uplink`] must be sent before.
     Role {
-        /// The link.
+        /// The link to configure.
         link: LinkId,
-        /// Its role.
+        /// The role of the link's peer.
         role: LinkRole,
     },
-    /// Limit the traffic for other people's payments on the uplink.
+    /// Limits the mobile data spent on other people's payments over the uplink (the link to this
+    /// device's bank).
     Budget {
-        /// Bytes a day, both ways. None on an unmetered network.
+        /// Daily budget in bytes, for both directions together. `None` on an unmetered network.
         bytes_per_day: Option<u32>,
     },
-    /// Charge the budget for a connection that was opened only to carry payments.
+    /// Charges the data budget for a connection that was opened only to deliver other people's
+    /// payments.
     Charge {
-        /// The estimated cost of opening it.
+        /// The estimated cost of opening the connection, in bytes.
         bytes: u32,
     },
-    /// Prove to another gateway that this one holds its bank's settle key.
+    /// Authenticates this gateway to another one, by proving that it holds its bank's settlement
+    /// key.
     ProveGateway {
         /// A link from [`crate::Engine::gateway_challenges`].
         link: LinkId,
-        /// The number of the key's certificate.
+        /// The number of the settlement key's certificate.
         certificate: u16,
-        /// The signature over that link's challenge.
+        /// The settlement key's signature over the link's challenge.
         signature: Signature,
     },
-    /// Pass a payment to its payee at another bank, directly or through that bank's gateway.
+    /// Routes a payment to its payee at another bank, directly or through that bank's gateway.
     Deliver {
-        /// The payee, which only the payer's bank can read.
+        /// The payee. Gateways cannot read it from the entry, so the payer's bank supplies it.
         payee: AuthorId,
-        /// The payment, an encoded item.
+        /// The payment, as an encoded item.
         entry: Vec<u8>,
     },
-    /// Ask wallets to resubmit their settled payments, because the bank may have lost some.
+    /// Asks wallets to resubmit their settled payments, because the bank was restored from a backup
+    /// and may have lost some.
     Restored {
-        /// When the bank resumed, in Unix seconds. A wallet resubmits once for each value.
+        /// The time of the restore, in Unix seconds. A wallet resubmits once for each value.
         at: u32,
     },
-    /// Delete the grants that reveal these authors' names, and refuse them from now on. The grant
-    /// of a live alert stays, because peers cannot verify the alert without it.
+    /// Deletes the grants that reveal these authors' names, and rejects such grants from now on. A
+    /// grant that backs a live freeze or proof stays, because peers need it to verify that alert.
     ForgetNames {
-        /// The devices of an erased customer.
+        /// The devices of a customer whose personal data was erased.
         authors: Vec<AuthorId>,
     },
-    /// Use only the protocol of releases without alert sync, for tests of mixed releases.
+    /// Uses only the protocol of releases without alert sync, for compatibility tests.
     #[doc(hidden)]
     EarlierRelease,
-    /// Join a village, which bounds the records that this node exchanges by radio.
+    /// Joins a village, which limits the records that this node exchanges with nearby peers.
     Village {
-        /// The hash of its name. None leaves it.
+        /// The hash of the village's name. `None` leaves the current village.
         id: Option<[u8; 8]>,
     },
-    /// Keep a durable list of the new items that the gateway's bank has yet to process
+    /// Enables a gateway's outbox: a durable list of the items that its bank has yet to process
     /// ([`crate::Engine::unsubmitted_keys`]). Send this before any link comes up.
     KeepOutbox,
-    /// Report the bank's answers to submitted items.
+    /// Updates the outbox with the bank's responses to submitted items.
     Submitted {
-        /// Items that it need not see again.
+        /// Items that the bank has processed, which leave the outbox.
         done: Vec<Key>,
-        /// Items that it asked to see again later.
+        /// Items that the bank wants resubmitted later, which stay in the outbox.
         deferred: Vec<Key>,
     },
-    /// Store how far the bank's records have been published ([`crate::Engine::bank_cursor`]).
+    /// Persists the position up to which the bank's records have been published
+    /// ([`crate::Engine::bank_cursor`]).
     BankCursor {
-        /// Opaque to the engine. None deletes it.
+        /// The position, which is opaque to the engine. `None` deletes it.
         cursor: Option<Vec<u8>>,
     },
 }
 
-/// Which unscoped peers a gateway sends all records to. Listed peers and other gateways always get
-/// them.
+/// The peers to which a gateway sends all records, among those that do not limit their sync to a
+/// range of authors (a scope). Listed peers and other gateways always get all records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum FullSync {
     /// Every peer that announces no scope, even without an account.
     Anybody,
-    /// Enrolled devices and named boxes of earlier releases, which cannot scope their sessions.
+    /// Enrolled devices and registered village hubs of earlier releases, which cannot scope their
+    /// sessions.
     #[default]
     Customers,
-    /// Only listed peers and other gateways.
+    /// Only peers with [`LinkRole::Listed`], and other gateways.
     Listed,
 }
 
@@ -112,43 +118,45 @@ pub enum LinkRole {
     Uplink,
     /// A peer in the gateway's `peers` setting, such as an archive node.
     Listed,
-    /// A gateway of that bank.
+    /// A gateway of the given bank.
     Gateway(BankNumber),
-    /// A box that the bank names in a village's settings.
+    /// A village hub (box) that is registered in the bank's settings for a village.
     VillageBox,
 }
 
-/// Why a device needs its uplink now, most urgent first.
+/// The reason that a device needs a connection to its bank (its uplink) now. The most urgent sorts
+/// first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum UplinkDemand {
-    /// A request for one sale awaits its payment.
+    /// A single-use payment request is waiting to be paid.
     Request,
-    /// The bank has yet to be offered an entry that this device signed or received.
+    /// An entry that this device signed or received has not been offered to the bank yet.
     Own,
-    /// The bank has yet to be offered other people's entries, and the budget has room.
+    /// Other people's entries have not been offered to the bank yet, and the data budget has room.
     Others,
 }
 
-/// The state of alert sync, carrying and filtering.
+/// Status of alert sync, the data budget and gateway filtering, from
+/// [`crate::Engine::mesh_status`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MeshStatus {
-    /// Live freezes and proofs held.
+    /// Number of live alerts (freezes and double-spend proofs) held.
     pub alerts: usize,
-    /// The time of this device's bank at the last session that left no alert missing, in Unix
-    /// seconds.
+    /// Bank time at the last sync session that left no alert missing, in Unix seconds.
     pub alerts_as_of: Option<u32>,
-    /// Bytes of today's budget that are used.
+    /// Bytes of the data budget used today (UTC).
     pub carried_bytes: u32,
-    /// Other payers whose entries wait for lack of budget.
+    /// Number of other payers whose entries are waiting for data budget.
     pub payers_waiting: usize,
-    /// Peers that get all records only because of [`FullSync`].
+    /// Number of peers that get all records only because of [`FullSync`].
     pub full_sync_peers: usize,
-    /// Filtered peers of an earlier release that announce no scope, and so expect all records.
+    /// Number of filtered peers that run an earlier release and expect all records.
     pub earlier_peers_filtered: usize,
-    /// Peers without an account that may be boxes, with the keys they proved.
+    /// Peers without an account that may be unregistered village hubs, with their authenticated
+    /// keys.
     pub unknown_boxes: Vec<(LinkId, AuthorId)>,
-    /// How often each limit was reached since the start, by name. Zero counts are omitted.
+    /// How often each resource limit was reached since start-up, by name. Zero counts are omitted.
     pub limits_reached: Vec<(&'static str, u64)>,
 }

@@ -39,7 +39,11 @@ use hundi_ledger::replica::Shelf;
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::sync::TAG_ITEM;
 
-/// One device of the mesh.
+/// The state machine of one device in the mesh.
+///
+/// Create it with [`crate::EngineLoader`] or [`Engine::load`], and drive it with
+/// [`Engine::handle`]. It performs no I/O of its own: writes are returned as outputs, and stored
+/// items are read through the `shelf` argument, the driver's item store.
 pub struct Engine {
     config: Config,
     relay: Relay,
@@ -48,11 +52,13 @@ pub struct Engine {
     post: Option<Mailbox>,
     retention: Retention,
     outbox: Outbox,
-    /// As it was last stored.
+    /// A copy of the persisted mesh state.
     mesh_state: MeshState,
     caps: CapCounters,
     stored: StoreOverlay,
+    /// The number of the last write batch issued.
     last: u64,
+    /// The number of the last write batch that the driver has acknowledged.
     durable: u64,
     failed: bool,
 }
@@ -66,7 +72,7 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    /// Takes their rows out of the stored state.
+    /// Removes the components' rows from `state` and decodes them.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         Ok(Self {
             post: Mailbox::take(state)?,
@@ -108,14 +114,17 @@ impl Engine {
         }
     }
 
-    /// What verifies all that arrives. Devices in one process may share one that remembers, by
-    /// swapping it in for a call.
+    /// Returns the verifier that checks all incoming signatures. Engines in one process can share a
+    /// caching verifier by swapping it in around each call.
     pub fn verifier(&mut self) -> &mut Verifier {
         self.relay.verifier()
     }
 
-    /// Prepares for items that come with the next inputs, given as they are encoded. `entropy` and
-    /// `shelf` as in [`Engine::handle`]; calling it is never needed.
+    /// Prefetches the authors of queued `items` and batch-verifies their signatures, to speed up
+    /// the inputs that carry them.
+    ///
+    /// This is an optional optimisation and never changes results. `items` are encoded, as returned
+    /// by [`Engine::item_of`]. `entropy` and `shelf` are as for [`Engine::handle`].
     pub fn foresee<'a>(
         &mut self,
         entropy: [u8; 32],
@@ -128,7 +137,8 @@ impl Engine {
         }
     }
 
-    /// The item that a link's message carries, or the entry of an offer.
+    /// Extracts the encoded item from a link message, or the entry from a payment offer. Returns
+    /// `None` for other messages.
     pub fn item_of(message: &[u8]) -> Option<Cow<'_, [u8]>> {
         match message {
             [TAG_ITEM, item @ ..] => Some(Cow::Borrowed(item)),
@@ -137,8 +147,8 @@ impl Engine {
         }
     }
 
-    /// The signatures that [`Engine::foresee`] would verify, for a driver that spreads them over
-    /// threads and passes the result to [`Verifier::accept_ahead`].
+    /// Returns the signatures that [`Engine::foresee`] would verify. A driver can verify them on
+    /// several threads and pass the results to [`Verifier::accept_ahead`].
     pub fn upcoming_signatures<'a>(
         &self,
         items: impl IntoIterator<Item = &'a [u8]>,
@@ -147,9 +157,15 @@ impl Engine {
         self.relay.upcoming_signatures(items, &self.view(shelf))
     }
 
-    /// Takes one input and says what to do next. `now_ms` is the driver's clock in Unix
-    /// milliseconds; `entropy` is fresh and secret in every call; `shelf` shows what is durable at
-    /// least, and may show writes that are not durable yet.
+    /// Processes one input, and returns the outputs to execute as described in [`crate::output`].
+    ///
+    /// - `now_ms` is the driver's clock, in Unix milliseconds.
+    /// - `entropy` must be fresh, secret random bytes on every call.
+    /// - `shelf` is the driver's item store. It must include every durable write, and may include
+    ///   writes that are not durable yet.
+    ///
+    /// After [`Input::PersistFailed`], commands fail, gossip is ignored and other inputs have no
+    /// effect.
     pub fn handle(
         &mut self,
         now_ms: u64,
@@ -195,7 +211,7 @@ impl Engine {
         let (outputs, last, stored) = step.finish();
         self.last = last;
         self.stored = stored;
-        // What has changed is in `stored` by now.
+        // Eviction is safe here, because all changes are already in the `stored` overlay.
         self.relay.evict(self.config.resident_authors);
         Outputs(outputs)
     }
@@ -232,7 +248,7 @@ impl Engine {
         self.clean_up(step);
     }
 
-    /// Says when the next tick is due.
+    /// Emits the time of the next tick, if one is needed.
     fn wake(&self, step: &mut Step<'_>) {
         let judges = self.wallet.as_ref().and_then(Wallet::due_ms);
         let owes = (self.relay.owes_summaries() || self.has_cleanup()).then_some(step.now_ms);
@@ -287,7 +303,7 @@ impl Engine {
     }
 }
 
-/// What an engine whose store has failed still says: that it does nothing.
+/// Handles an input after the store has failed: commands fail, and everything else is ignored.
 fn refuse(input: Input) -> Outputs {
     let unable = WalletUnavailable::StoreFailed;
     let output = match input {

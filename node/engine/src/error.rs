@@ -10,33 +10,34 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::verdict::payer::SpendError;
 use thiserror::Error;
 
-/// Why this device does nothing for its owner now.
+/// The reason that the wallet cannot execute any command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
 pub enum WalletUnavailable {
-    /// A relay: it has no keys.
+    /// The engine was loaded without keys, so it only relays.
     #[error("this node has no wallet: start it with a key")]
     NoKeys,
-    /// A persist failed.
+    /// A write to the store has failed ([`crate::Input::PersistFailed`]).
     #[error("the store has failed: check the disk and start the node again")]
     StoreFailed,
 }
 
-/// Why nothing was signed.
+/// The reason that the wallet could not sign an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
 pub enum SignError {
-    /// This device does nothing for its owner now.
+    /// The wallet is unavailable.
     #[error(transparent)]
     Unable(#[from] WalletUnavailable),
-    /// An entry of this key that this device does not know exists.
+    /// The key has signed an entry that this device's log lacks, so the device has permanently
+    /// stopped signing.
     #[error("this key was used elsewhere: enrol a new key with the bank")]
     Stopped,
-    /// No grant under which this could be signed.
+    /// No usable spending grant is held.
     #[error("you have no offline limit: connect to your bank to get one")]
     NoGrant,
-    /// The log is full, or its total would not fit.
+    /// The log has run out of sequence numbers, or its running total would overflow.
     #[error("the log of this key is full: enrol a new key with the bank")]
     Full,
-    /// The bank's sealing key is one that nothing can be sealed to.
+    /// The bank's or the payee's encryption key is invalid.
     #[error("a sealing key is not valid: ask for a new request or grant")]
     SealingKey,
 }
@@ -51,100 +52,101 @@ impl From<DraftError> for SignError {
     }
 }
 
-/// Why no payment request was made.
+/// The reason that [`crate::ask::Request`] failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
 pub enum RequestError {
-    /// This device does nothing for its owner now.
+    /// The wallet is unavailable.
     #[error(transparent)]
     Unable(#[from] WalletUnavailable),
-    /// No grant certifies this key, so nobody could carry what it is paid.
+    /// No grant certifies this device's key yet, so it cannot be paid.
     #[error("this key is not enrolled with its bank yet: connect to the bank first")]
     NotEnrolled,
-    /// Another currency than that of this author's grants.
+    /// The requested currency differs from the wallet's, which is given here.
     #[error("this wallet is in {0}: ask for that currency")]
     Currency(Currency),
-    /// An amount of 0.
+    /// The requested amount is zero.
     #[error("ask for more than 0, or leave the amount to the payer")]
     ZeroAmount,
-    /// No time at all.
+    /// The request's lifetime is zero.
     #[error("the request would expire at once: give it more time")]
     Expires,
-    /// Too many requests are kept.
+    /// [`crate::limits::REQUESTS_MAX`] requests are already open.
     #[error("too many open requests: wait until some are paid or expire")]
     TooMany,
 }
 
-/// Why nothing was paid.
+/// The reason that [`crate::ask::Pay`] or [`crate::ask::Recall`] failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
 pub enum PayError {
-    /// Nothing can be signed.
+    /// The entry could not be signed.
     #[error(transparent)]
     Sign(#[from] SignError),
-    /// A request of another network.
+    /// The request belongs to another network.
     #[error("the request is for another network")]
     Network,
-    /// A request of this very author.
+    /// The request was created by this device.
     #[error("this is your own request: somebody else has to pay it")]
     Own,
-    /// The request's time has run out.
+    /// The request has expired.
     #[error(
         "the request has expired: ask for a new one; if it was made just now, the clock of one of \
          the two phones is wrong"
     )]
     Expired,
-    /// The grant is in another currency.
+    /// The request and the spending grant have different currencies.
     #[error("the request is in {asked}, but you can pay only in {granted}")]
     Currency {
-        /// What the request asks for.
+        /// The request's currency.
         asked: Currency,
-        /// What the grant is in.
+        /// The grant's currency.
         granted: Currency,
     },
-    /// The request leaves the amount open, and none was given.
+    /// Neither the request nor the command has an amount.
     #[error("the request has no amount: enter the amount to pay")]
     AmountMissing,
-    /// The request names another amount.
+    /// The command's amount differs from the request's, or from that of the payment already made
+    /// for it.
     #[error("the request is for {asked} minor units: pay exactly that")]
     AmountDiffers {
-        /// What the request asks for.
+        /// The expected amount.
         asked: Amount,
     },
-    /// An amount of 0.
+    /// The amount is zero.
     #[error("pay more than 0")]
     ZeroAmount,
-    /// Less is left of the grant.
+    /// The amount exceeds the remaining offline limit.
     #[error("only {left} minor units are left of your limit")]
     Limit {
-        /// What is left.
+        /// The remaining limit.
         left: Amount,
     },
-    /// The grant caps one payment lower.
+    /// The amount exceeds the grant's cap on a single payment.
     #[error("one payment can be at most {cap} minor units now")]
     Cap {
-        /// The cap.
+        /// The maximum amount of one payment.
         cap: Amount,
     },
-    /// Payees would refuse it until earlier payments settle.
+    /// The amount exceeds what payees accept while earlier payments are unsettled.
     #[error(
         "{unsettled} payments have not reached your bank yet: until they do, one payment can be at \
          most {cap} minor units"
     )]
     Unsettled {
-        /// How many stand before it.
+        /// The number of earlier unsettled entries.
         unsettled: u32,
-        /// What payees accept now.
+        /// The maximum amount that payees currently accept.
         cap: Amount,
     },
-    /// Payees would refuse any until earlier payments settle.
+    /// Too many earlier payments are unsettled for payees to accept any amount.
     #[error("{unsettled} payments have not reached your bank yet: until they do, you cannot pay")]
     TooManyUnsettled {
-        /// How many stand before it.
+        /// The number of earlier unsettled entries.
         unsettled: u32,
     },
-    /// The bank has frozen this key, or a proof bars it.
+    /// The bank has frozen this key, or a double-spend proof exists against it.
     #[error("this device is blocked from making payments: contact your bank")]
     Barred,
-    /// The grant's policy does not allow this payee or category.
+    /// The grant's policy does not allow this payee or spending category.
     #[error("your bank does not allow payments to this payee, or for this purpose")]
     Policy,
 }
@@ -168,50 +170,51 @@ impl From<SpendError> for PayError {
     }
 }
 
-/// Why nothing was returned.
+/// The reason that [`crate::ask::Refund`] failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, BorshSerialize, BorshDeserialize)]
 pub enum RefundError {
-    /// Nothing can be signed.
+    /// The entry could not be signed.
     #[error(transparent)]
     Sign(#[from] SignError),
-    /// No payment of that id was received.
+    /// This device has not received a payment with that id.
     #[error("no payment with this id was received here: look it up in the history")]
     Unknown,
-    /// The payment was not accepted, or came to nothing: there is nothing to return.
+    /// The payment is neither accepted nor settled, so there is nothing to refund.
     #[error("this payment was not accepted, so there is nothing to refund")]
     NotReceived,
-    /// Something was returned before of which whoever asks does not know, or nothing is left.
+    /// The payment is fully refunded, or its refunds differ from [`crate::ask::Refund::returned`].
     #[error(
         "this payment was already refunded by {refund}: {returned} minor units returned so far"
     )]
     Already {
-        /// The newest refund.
+        /// The id of the newest refund.
         refund: Hash,
-        /// What all refunds return.
+        /// The total refunded so far.
         returned: Amount,
     },
-    /// Returned in too many parts.
+    /// The payment already has the maximum number of partial refunds.
     #[error(
         "a payment can be refunded in at most {REFUNDS_PER_PAYMENT_MAX} parts: for the rest, ask \
          the payer to send you a payment request"
     )]
     Parts,
-    /// More than is left, or nothing.
+    /// The amount is zero or exceeds the unrefunded remainder.
     #[error("the refund must be more than 0 and at most {left} minor units")]
     Sum {
-        /// What was paid and not returned.
+        /// The unrefunded remainder.
         left: Amount,
     },
-    /// The bank has frozen this key, or a proof bars it.
+    /// The bank has frozen this key, or a double-spend proof exists against it.
     #[error("this device is blocked from making payments: contact your bank")]
     Barred,
-    /// The owner has ended the limit, and with it the log under which anything could be signed.
+    /// The owner has closed the offline limit, so no grant is left to sign the refund under.
     #[error(
         "you have closed your offline limit, so this device cannot make refunds: ask your bank for \
          a new limit, or make the refund at the bank"
     )]
     Ended,
-    /// The payer is at another bank, so that the refund has to spend a grant, and none allows it.
+    /// The payer is at another bank, so the refund must spend the offline limit, and no grant
+    /// covers it.
     #[error(
         "the payer is at another bank, so a refund uses your limit: ask your bank for a larger one \
          ({0})"
@@ -225,22 +228,23 @@ impl From<WalletUnavailable> for RefundError {
     }
 }
 
-/// Why an engine cannot be loaded. The store is damaged or belongs to somebody else.
+/// The reason that an engine could not be loaded: the store is corrupt, or does not match the
+/// network or keys.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum LoadError {
-    /// A stored item is no item of this network.
+    /// A stored item cannot be decoded as an item of this network.
     #[error("a stored item cannot be read ({0}): is this the store of another network?")]
     Item(DecodeError),
-    /// A part of the engine's own state cannot be read.
+    /// The engine state row with this key cannot be decoded.
     #[error("the stored state under {0:?} cannot be read: restore the store, or enrol a new key")]
     State(Vec<u8>),
-    /// The signing key is not the author's.
+    /// The signing key in [`crate::Keys`] does not match its author.
     #[error("the signing key is not that of author {0}")]
     Key(AuthorId),
-    /// The store holds the log of another author.
+    /// The store holds the log of another author, which is given here.
     #[error("the store belongs to author {0}: use its keys, or another directory")]
     OtherAuthor(AuthorId),
-    /// The store holds entries of a log, but not the log.
+    /// The store holds entries that this device signed, but not the state of its log.
     #[error("the store has lost the state of the log: enrol a new key")]
     LogMissing,
 }

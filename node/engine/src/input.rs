@@ -6,39 +6,40 @@ use crate::ask;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A live link, numbered by the driver. A number is never used again for another link.
+/// The id of a link (a connection to a peer). The driver assigns ids and must never reuse one.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 pub struct LinkId(pub u64);
 
-/// What a link is there for.
+/// The purpose of a link, which determines the messages that it carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum LinkKind {
-    /// Two nodes of the mesh, who tell each other what they hold and push what is fresh.
+    /// A link between two mesh nodes, which run sync sessions and push new items to each other.
     Mesh,
-    /// The same, and the link's transport also carries [`crate::Output::Publish`] to this peer, so
-    /// that fresh items need not be pushed on the link itself.
+    /// Like [`LinkKind::Mesh`], but the transport also delivers [`crate::Output::Publish`] to this
+    /// peer, so new items need not be pushed on the link.
     Gossip,
-    /// A payer with the payee whose request it was shown: offers and their answers, nothing else.
-    /// Neither end says who it is, beyond what the payment says.
+    /// A direct link from a payer to the payee whose request it scanned. It carries only payment
+    /// offers and their replies, and neither end authenticates.
     Payment,
-    /// A phone's page, which opens it, with its village's box. As [`LinkKind::Mesh`], but the page says whom it pays, hears only what
-    /// concerns it, and may carry parcels.
+    /// A link that a web wallet opens to its village hub (box). Like [`LinkKind::Mesh`], but the
+    /// wallet names its payees, receives only the items that concern it, and may carry courier
+    /// parcels.
     Post,
-    /// A phone's page at its bank's gateway, as the gateway sees it. As [`LinkKind::Mesh`] while few are connected; of many, most
-    /// hear only what concerns them.
+    /// The gateway's end of a link from a customer's phone. Like [`LinkKind::Mesh`], but the phone
+    /// may be demoted to receiving only the items that concern it ([`crate::Config::crowd`]).
     Bank,
 }
 
-/// Where an item came from; it is not sent back there.
+/// The origin of an item. An item is never forwarded back to its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
     Link(LinkId),
-    /// The transport forwards it by itself, once accepted.
+    /// Gossip, which the transport forwards by itself once the item is accepted.
     Gossip,
     Local,
-    /// Offered on every link by whoever applies it.
+    /// An outgoing payment, which is sent on links as an offer instead of being pushed.
     Offered,
 }
 
@@ -51,77 +52,81 @@ impl Source {
     }
 }
 
-/// One thing that happened.
+/// An event for [`crate::Engine::handle`] to process.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Input {
-    /// An authenticated, encrypted link is up.
+    /// An authenticated, encrypted link was established.
     LinkUp {
-        /// The link.
+        /// The new link's id.
         link: LinkId,
-        /// What both ends derive from the link's handshake and nobody else knows or chooses.
+        /// A channel binding from the link's handshake. Both ends must derive the same value, which
+        /// no third party may know or choose.
         handshake_hash: [u8; 32],
-        /// Whether this end opened the link; the two ends must disagree.
+        /// Whether this end opened the link. Exactly one of the two ends must be the initiator.
         initiator: bool,
-        /// What it is there for.
+        /// The link's purpose.
         kind: LinkKind,
     },
-    /// A link is gone.
+    /// A link was closed.
     LinkDown {
-        /// The link.
+        /// The closed link.
         link: LinkId,
     },
     /// A message arrived on a link.
     Message {
-        /// The link.
+        /// The link that received the message.
         link: LinkId,
-        /// The message, whole.
+        /// The complete message, after any reassembly.
         bytes: Vec<u8>,
     },
-    /// A gossiped item arrived and waits for a verdict before it is forwarded.
+    /// An item arrived by gossip. The transport must not forward it until
+    /// [`crate::Output::GossipVerdict`] accepts it.
     Gossip {
-        /// Names it in [`crate::Output::GossipVerdict`].
+        /// A driver-chosen id, echoed in [`crate::Output::GossipVerdict`].
         handle: u64,
-        /// One encoded item.
+        /// The item, encoded.
         bytes: Vec<u8>,
     },
-    /// Every [`crate::Output::Persist`] up to this number is durable.
+    /// Acknowledges that every [`crate::Output::Persist`] up to `number` is durable.
     Persisted {
-        /// The number.
+        /// The number of the last durable write batch.
         number: u64,
     },
-    /// A persist failed. From here on the engine neither signs nor sends nor stores: reopen the
-    /// store and load a new engine from it.
+    /// A write to the store failed. The engine stops signing, sending and storing. To recover,
+    /// reopen the store and load a new engine from it.
     PersistFailed,
-    /// Time has passed: the moment of the last [`crate::Output::WakeAt`], or any other.
+    /// A timer tick. Send it at the time of the last [`crate::Output::WakeAt`]. Extra ticks are
+    /// harmless.
     Tick,
-    /// Somebody entitled to use this device wants something.
+    /// A command from the device's user. The driver is responsible for authorising it.
     Command {
-        /// Names it in [`crate::Output::Answer`].
+        /// A driver-chosen id, echoed in [`crate::Output::Answer`].
         id: u64,
-        /// What.
+        /// The command to execute.
         command: Command,
     },
 }
 
-/// What a person or a program asks of the device: each is a type of [`crate::ask`], with that of its answer.
+/// A request from a user or application. Each variant wraps a type from [`crate::ask`], and gets
+/// the [`crate::Answer`] variant of the same name.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Command {
-    /// Ask for money.
+    /// Creates a payment request.
     Request(ask::Request),
-    /// Pay a request.
+    /// Pays a payment request.
     Pay(ask::Pay),
-    /// Return a received payment, or part of it.
+    /// Refunds all or part of a received payment.
     Refund(ask::Refund),
-    /// End the grant in use.
+    /// Closes the newest spending grant.
     Close(ask::Close),
-    /// Ask the bank for the next grant.
+    /// Asks the bank for the next spending grant.
     RequestGrant(ask::RequestGrant),
-    /// Take items as if they had arrived on a link.
+    /// Imports items and forwards the new ones.
     Publish(ask::Publish),
-    /// Send a peer what it is owed.
+    /// Sends a batch of items to one peer.
     Tell(ask::Tell),
-    /// Take back a request.
+    /// Cancels an unpaid payment request.
     Withdraw(ask::Withdraw),
-    /// Have money of the limit go back to the account.
+    /// Moves money from the offline limit back to the bank account.
     Recall(ask::Recall),
 }

@@ -1,8 +1,11 @@
-//! Sans-IO state machine for one device in the hundi mesh.
+//! Sans-IO state machine for one device in the hundi offline payment mesh.
 //!
 //! [`Engine::handle`] takes the time, fresh entropy and one [`Input`], and returns [`Outputs`] for
-//! a driver to execute. Here a relay receives a bank certificate by gossip, and approves forwarding
-//! it once it is stored:
+//! the embedding program (the *driver*) to execute. The driver owns sockets, files, clocks and
+//! randomness, so the engine is deterministic and needs only `alloc`.
+//!
+//! In this example a relay receives a bank certificate by gossip, and approves forwarding it once
+//! it is stored:
 //!
 //! ```
 //! use hundi_engine::{Acceptance, Config, Engine, Input, Output};
@@ -25,10 +28,37 @@
 //! # Ok::<(), hundi_engine::LoadError>(())
 //! ```
 //!
-//! The driver owns sockets, files, clocks and randomness; [`output`] describes its contract. The
-//! engine coordinates three components: the relay (items replicated for all authors), the wallet
-//! (this device's payments) and the links (peers). A village's box also has a store-and-forward
-//! mailbox.
+//! # Embedding a node
+//!
+//! 1. Create the engine from your store with [`EngineLoader`] (fast) or [`Engine::load`] (verifies
+//!    every item). Pass [`Keys`] for a wallet, or `None` for a node that only relays.
+//! 2. Set the node's role, village and data budget, if it has any, with [`Engine::control`].
+//! 3. Pass each link event, message, timer tick and user [`Command`] to [`Engine::handle`].
+//! 4. Execute the outputs as the [`output`] module describes. In particular, release nothing until
+//!    the write that it depends on is durable.
+//! 5. Read state with queries such as [`Engine::balance`], [`Engine::history`] and
+//!    [`Engine::status`].
+//!
+//! The engine coordinates three components: the relay (items replicated for all authors), the
+//! wallet (this device's payments) and the links (peers). A village hub also has a
+//! store-and-forward mailbox.
+//!
+//! # Terms
+//!
+//! - **Author**: a device's identity, consisting of its home bank and signing key.
+//! - **Entry**: one signed record in an author's log, such as a payment or refund.
+//! - **Grant**: a bank's authorisation to pay offline up to a limit.
+//! - **Receipt**: a payee's signed verdict (acceptance or refusal) on a payment.
+//! - **Checkpoint**: a bank's signed statement of an author's payment outcomes.
+//! - **Bulletin**: a bank's signed heartbeat, which sets the *bank time* that deadlines use.
+//! - **Alert**: a bank's freeze of an author, or a proof that an author has double-spent.
+//! - **Item**: any of these records, encoded for transfer or storage.
+//! - **Replica**: all items that a node holds. Sync sessions make peers converge on its *core*. The
+//!   rest is a best-effort *cache*.
+//! - **Offer**: a payment bundled with the records that its payee needs to verify it offline.
+//! - **Gateway**: a bank's own node.
+//! - **Village**: a named group of nodes that replicate each other's records by radio. Its hub, or
+//!   *box*, serves web wallets that have no internet access.
 #![no_std]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -47,64 +47,65 @@ use hundi_ledger::verdict::payee::DeferReason;
 use undelivered::Undelivered;
 use uplink::Neighbours;
 
-/// What a peer has said that is not for the links alone.
+/// A received message that the engine must pass to another component.
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum PeerMessage {
-    /// An item that came by itself, or as the answer to an offer.
+    /// An item that was pushed outside a sync session, or sent in reply to an offer.
     Item(Vec<u8>),
-    /// What follows in a session, to be done in this order.
+    /// Sync session outputs, to be executed in order.
     Session(Vec<Out>),
-    /// An item that a session has not looked at, as one of too many entries that no relay carries. An early one may
-    /// have been pushed before the session began: its sender does so once.
+    /// An item that the session skipped, because the peer sent too many entries that relays do not
+    /// carry. If `is_early`, it may have been pushed before the session began, and will not be
+    /// pushed again.
     PassedOver { item: Vec<u8>, is_early: bool },
-    /// A payment, with all that its payee needs to judge it.
+    /// A payment with the records that its payee needs to validate it.
     Offer(Offer),
-    /// That a payee has no verdict yet.
+    /// A payee's reply that it has no final verdict yet.
     NotNow { entry: Hash, reason: DeferReason },
-    /// What only a page says to a box.
+    /// A web wallet's request to this hub's mailbox.
     Posted(MailboxRequest),
-    /// That the peer holds this key.
+    /// The peer has proved that it holds this author's key.
     Proved(AuthorId),
-    /// That the bank resumed from a backup at this Unix time.
+    /// The bank was restored from a backup at this Unix time.
     Restored(u32),
-    /// Its village.
+    /// The peer has announced its village.
     Village,
-    /// A payer's sealed card, from a box.
+    /// A payer's encrypted name card, forwarded by a village hub.
     Card { payer: AuthorId, sealed: [u8; SEALED_BYTES] },
 }
 
-/// What a page has said to this box.
+/// A web wallet's request to the mailbox of this village hub.
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum MailboxRequest {
-    /// Its own payment, and whom it is for.
+    /// An outgoing payment of the wallet, with its payee.
     Payment { payee: AuthorId, offer: Offer },
-    /// That it has taken one.
+    /// An acknowledgement of an incoming payment.
     Answered(PaymentAck),
-    /// Its card, sealed for a payee.
+    /// The wallet's name card, encrypted for a payee.
     Card { payee: AuthorId, sealed: [u8; SEALED_BYTES] },
-    /// That it carries the parcel.
+    /// A request for the courier parcel.
     Courier,
 }
 
 pub(crate) struct Links {
     network: NetworkId,
-    /// Whose device this is.
+    /// This device's identity, if it has a wallet.
     own: Option<AuthorId>,
     links_max: usize,
     crowd_max: usize,
     sync_interval_ms: u64,
     links: LinkTable,
-    /// How often a link came up or brought news.
+    /// Logical clock for link eviction. It advances when a link opens or delivers a new item.
     uses: u64,
-    /// The bank whose filtering gateway this node is.
+    /// The bank and full-sync policy, if this node is a filtering gateway.
     gateway: Option<(BankNumber, FullSync)>,
     /// The id of this node's village.
     village: [u8; 8],
-    /// The role of the link that comes up next.
+    /// A role assigned in advance to the next link that opens.
     expected: Option<(LinkId, LinkRole)>,
     neighbours: Neighbours,
     undelivered: Undelivered,
-    /// When this gateway's bank last resumed from a backup, in Unix seconds.
+    /// When this gateway's bank was last restored from a backup, in Unix seconds.
     pub(crate) restored_at: Option<u32>,
     pub(crate) carrier: Carrier,
     pub(crate) is_earlier_release: bool,
@@ -135,7 +136,8 @@ impl Links {
         self.links.len()
     }
 
-    /// Takes a new link, in the place of another where there are too many; false if there is none for it.
+    /// Adds a link, evicting another if the table is full. Returns false if the new link is
+    /// rejected instead.
     pub(crate) fn up(
         &mut self,
         step: &mut Step<'_>,
@@ -164,7 +166,8 @@ impl Links {
         self.links.close(&id);
     }
 
-    /// Takes a message, and says what of it is for others.
+    /// Handles a link message, and returns it if another component must process it. An invalid or
+    /// unexpected message counts as a protocol violation.
     pub(crate) fn hear(
         &mut self,
         step: &mut Step<'_>,
@@ -204,7 +207,8 @@ impl Links {
                 {
                     return None;
                 }
-                // The sender may have accepted this gateway's proof before giving its own.
+                // Not a violation if untrusted: the sender may have accepted this gateway's proof
+                // before sending its own.
                 Ok(Message::Post { payee, offer }) if is_gateway => {
                     if is_trusted && !self.deliver(step, payee, &offer) {
                         self.undelivered.push(step, payee, offer.entry.to_vec());
@@ -242,7 +246,8 @@ impl Links {
         None
     }
 
-    /// Takes the proof of a peer's key; false if it does not hold.
+    /// Verifies a peer's key proof and records its identity. Returns false if the signature is
+    /// invalid.
     fn proves(
         &mut self,
         step: &mut Step<'_>,
@@ -256,10 +261,11 @@ impl Links {
         if !prove::holds(&self.network, &link.handshake_hash, theirs, &author, &signature) {
             return false;
         }
-        // The crowd finds a link by the key that it had when it stepped back.
+        // Remove the link before changing its key, because the crowd indexes links by the key that
+        // they had when demoted.
         let Some(mut link) = self.links.remove(&id) else { return true };
-        // One link counts as one neighbour, however many keys it proves.
-        // A node in a village waits until it knows the peer's.
+        // One link counts as one neighbour, however many keys it proves. A village node waits until
+        // it knows the peer's village.
         let is_neighbour = !link.is_box() && !self.filters() && !self.has_village();
         if link.proven.replace(author).is_none() && is_neighbour {
             self.neighbours.met(step.now(), author);
@@ -269,19 +275,19 @@ impl Links {
         true
     }
 
-    /// Whose key the peer has proved, if it is certified by now.
+    /// Returns the peer's authenticated identity, if a bank has certified its key.
     pub(crate) fn proven_peer(&self, replica: &Replica, id: LinkId) -> Option<AuthorId> {
         let author = self.links.get(&id)?.proven?;
         replica.is_certified(&author).then_some(author)
     }
 
-    /// Phones prove their keys, and gateways have none.
+    /// Guesses whether the peer is a gateway: phones prove a key, whereas gateways have none.
     pub(crate) fn is_gateway(&self, id: LinkId) -> bool {
         self.links.get(&id).is_some_and(|link| link.proven.is_none())
     }
 
-    /// What came of an item that was heard on a link: news make the link useful, and what no honest node forwards
-    /// counts against it.
+    /// Scores a link by an item that it delivered. A new item marks the link as recently useful,
+    /// and an invalid one is a protocol violation.
     pub(crate) fn judge(
         &mut self,
         step: &mut Step<'_>,
@@ -315,21 +321,22 @@ impl Links {
         }
     }
 
-    /// Says something on a link, if it is still up.
+    /// Sends a message on a link, if it is still open.
     pub(crate) fn say(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
         if self.links.get(&id).is_some() {
             step.send(id, Payload::Message(message.encode()));
         }
     }
 
-    /// Says something on the links whose peer has proved this key.
+    /// Sends a message on every link that is authenticated as `peer`.
     pub(crate) fn say_to(&self, step: &mut Step<'_>, peer: AuthorId, message: &[u8]) {
         for id in self.links.proved_by(peer) {
             step.send(id, Payload::Message(message.to_vec()));
         }
     }
 
-    /// Says something to every node of the mesh. A page has its own words for a box.
+    /// Sends a message on all fully served links, except payment links and links to a hub, which
+    /// use mailbox messages.
     pub(crate) fn say_to_all(&self, step: &mut Step<'_>, message: &[u8]) {
         let hears = |link: &Link| link.kind != LinkKind::Payment && !link.is_box();
         for (id, _) in self.links.front.iter().filter(|(_, link)| hears(link)) {

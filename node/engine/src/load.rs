@@ -1,7 +1,7 @@
-//! Full engine load, for a store that has no summaries or is not fully trusted.
+//! Full engine load, for a store that has no author summaries or is not fully trusted.
 //!
 //! Every item is verified again and the replica is rebuilt. The first write deletes stored items
-//! that are no longer needed. `open.rs` has the normal, faster start-up.
+//! that are no longer needed. `loader.rs` has the normal, faster start-up.
 
 use crate::config::Config;
 use crate::engine::{Engine, Parts};
@@ -19,11 +19,15 @@ use hundi_ledger::sign::Verifier;
 use hundi_ledger::sort::OrderBy;
 
 impl Engine {
-    /// An engine as it was when the last acknowledged persist was written: `items` and `state` are
-    /// all that the store holds, in any order. Without `keys` it is a relay. `verifier` verifies them.
+    /// Loads an engine from the full contents of its store, verifying every item with `verifier`.
+    /// [`crate::EngineLoader`] is faster for an existing store.
+    ///
+    /// `items` and `state` are everything written by [`crate::Write::Item`] and
+    /// [`crate::Write::State`] and not deleted since, in any order. Both are empty for a new node.
+    /// Without `keys`, the engine only relays.
     ///
     /// # Errors
-    /// See [`LoadError`].
+    /// Returns [`LoadError`] if the store is corrupt, or does not match `network` or `keys`.
     pub fn load(
         config: Config,
         network: Network,
@@ -48,11 +52,12 @@ impl Engine {
         let author = wallet.as_ref().map(Wallet::author);
         let mut replica = new_replica(&config, network, author);
         replica.begin_load();
-        // Bank time comes last, so that nothing depends on the order of what it lets lapse.
+        // Bulletins are applied last, so that expiry by bank time does not depend on the load
+        // order.
         decoded.order_by(rank);
         let mut held = BTreeSet::new();
         for item in decoded {
-            // What no certificate that is held certifies has no effect and is let go.
+            // Skip items that no stored certificate validates. The first write deletes them.
             let Ok(verified) = replica.trust().verify_with(item, verifier) else { continue };
             for change in replica.apply(verified, &shelf).changes {
                 match change {
@@ -79,8 +84,8 @@ impl Engine {
             held.contains(key) || wallet.as_ref().is_some_and(|wallet| wallet.keeps(key))
         };
         let superfluous = shelf.keys().filter(|key| !kept(key)).copied().collect();
-        // The mark goes with the first call and comes back with the last summary; those of authors
-        // that are known are written over.
+        // The first call deletes the completion marker, which is written again with the last
+        // summary. Summaries of known authors are overwritten instead of deleted.
         let holds = |key: &Vec<u8>| author_of(key).is_some_and(|author| replica.knows(&author));
         let stale = summaries.into_iter().map(|(key, _)| key).filter(|key| !holds(key)).collect();
         let mut relay = Relay::new(replica, faults, false, config.intake);
@@ -89,8 +94,8 @@ impl Engine {
     }
 }
 
-/// The order in which stored items are applied. Entries come as their author made them: a wallet keeps some that are
-/// decided, and what came after they were let go was never held against them.
+/// Returns the sort key for applying stored items. Entries go in log order, because a wallet
+/// retains some decided entries that later ones were never checked against.
 fn rank(item: &Item) -> (u8, u32) {
     match item {
         Item::Certificate(_) => (0, 0),

@@ -14,24 +14,24 @@ pub(crate) struct MeshState {
     /// See [`crate::control::MeshStatus::alerts_as_of`].
     pub(crate) alerts_as_of: Option<u32>,
     pub(crate) usage: Usage,
-    /// The last restore of its bank for which this device has resubmitted its payments, or 0.
+    /// The time of the last bank restore for which this device has resubmitted its payments, or 0.
     pub(crate) resubmitted_for: u32,
 }
 
 impl MeshState {
-    /// Takes it out of the stored state.
+    /// Removes this row from `state` and decodes it. Returns the default if there is none.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         let Some(at) = state.iter().position(|(key, _)| key == KEY) else {
             return Ok(Self::default());
         };
         let (key, bytes) = state.remove(at);
-        // The first version lacks the last field.
+        // The first format version lacks the last field.
         let padded = [&bytes[..], &[0; 4]].concat();
         let decode = |bytes: &[u8]| codec::decode(bytes, bytes.len());
         decode(&bytes).or_else(|_| decode(&padded)).map_err(|_| LoadError::State(key))
     }
 
-    /// Stores `new` if it differs.
+    /// Replaces the state with `new`, and persists it if it changed.
     pub(crate) fn update(&mut self, step: &mut Step<'_>, new: Self) {
         if core::mem::replace(self, new) != new {
             step.put_state(KEY.to_vec(), self);

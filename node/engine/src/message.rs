@@ -1,9 +1,9 @@
 //! Engine-level link messages: payment offers, replies and key proofs. Tags 1 to 15 are reserved
 //! for sync sessions.
 //!
-//! Mailbox messages and courier parcels pass only between a web wallet and a box, so older releases
-//! never receive them. Tags 23 to 26 go only to a peer that has announced alert sync, and tag 27
-//! only to one that has announced villages.
+//! Mailbox messages and courier parcels pass only between a web wallet and a village hub, so older
+//! releases never receive them. Tags 23 to 26 go only to a peer that has announced support for
+//! alert sync, and tag 27 only to one that supports villages.
 
 use crate::limits::{MESSAGE_BYTES_MAX, WATCHED_PER_MESSAGE_MAX};
 use alloc::vec::Vec;
@@ -28,49 +28,50 @@ const TAG_CARD: u8 = 25;
 const TAG_RESTORED: u8 = 26;
 const TAG_VILLAGE: u8 = 27;
 
-/// The tag of a session's opening message.
+/// The tag of a sync session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
-/// The tag of one with which more is said.
+/// The tag of a sync session's extended opening message.
 pub(crate) const TAG_SYNC_OPEN_MORE: u8 = 2;
-/// The last tag of a session's messages.
+/// The highest tag reserved for sync sessions.
 pub(crate) const TAG_SYNC_LAST: u8 = 15;
 
-/// What a payee answers to an offer.
+/// A payee's reply to a payment offer.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) enum Reply {
-    /// Its final verdict: a receipt, as an encoded item.
+    /// The final verdict: a signed receipt, as an encoded item.
     Receipt(List<u8, ITEM_BYTES_MAX>),
-    /// No verdict yet.
+    /// No final verdict yet, for the given reason.
     NotNow { entry: Hash, reason: DeferReason },
 }
 
-/// That the sender holds the key of an author.
+/// Proof that the sender holds an author's signing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct KeyProof {
     pub(crate) author: AuthorId,
     pub(crate) signature: Signature,
 }
 
-/// That the sender has taken a payment. A receipt does not say which one it is about.
+/// A payee's acknowledgement of a payment to a village hub. The receipt alone does not reveal which
+/// payment it is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct PaymentAck {
     pub(crate) payer: AuthorId,
     pub(crate) entry: Hash,
     pub(crate) sequence: u32,
-    /// None where the bank had decided before the payee heard of it.
+    /// The receipt's id, or `None` if the bank decided the payment before the payee saw it.
     pub(crate) receipt: Option<Hash>,
     pub(crate) is_refusal: bool,
 }
 
-/// A key whose grants the sender wants.
+/// A subscription to one author's grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Watched {
     pub(crate) author: AuthorId,
-    /// The highest serial that the sender holds; none if it lacks the enrolment grant.
+    /// The highest grant serial that the sender holds, or `None` if it lacks the enrolment grant.
     pub(crate) held: Option<Serial>,
 }
 
-/// That the sender holds a bank's settle key.
+/// Proof that the sender holds a bank's settlement key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct GatewayProof {
     pub(crate) bank: BankNumber,
@@ -83,30 +84,31 @@ pub(crate) enum Message {
     Offer(Offer),
     Reply(Reply),
     Prove(KeyProof),
-    /// An offer for that payee.
+    /// A payment offer addressed to `payee`.
     Post {
         payee: AuthorId,
         offer: Offer,
     },
     Answered(PaymentAck),
-    /// One item of a box's parcel, or of a courier's answers.
+    /// One item of a hub's courier parcel, or of the bank's response that a courier returns.
     ParcelItem(List<u8, ITEM_BYTES_MAX>),
-    /// That was all. From a courier it asks for the parcel.
+    /// The end of a parcel. From a courier, it also requests the hub's parcel.
     ParcelEnd {
         payments: u32,
     },
     Watch(List<Watched, WATCHED_PER_MESSAGE_MAX>),
     GatewayProof(GatewayProof),
-    /// A payer's sealed card. A page names the payee, and a box names the payer.
+    /// A payer's encrypted name card. `party` is the payee when a web wallet sends it, and the
+    /// payer when a hub forwards it.
     Card {
         party: AuthorId,
         sealed: [u8; SEALED_BYTES],
     },
-    /// The gateway's bank resumed from a backup at this Unix time.
+    /// The gateway's bank was restored from a backup at this Unix time.
     Restored {
         at: u32,
     },
-    /// The id of the sender's village; zeros if it has none.
+    /// The id of the sender's village, or zeros if it has none.
     Village([u8; 8]),
 }
 

@@ -1,5 +1,5 @@
 //! Construction of payment offers, which bundle a payment with the records needed to validate it.
-//! Both payers and forwarding boxes build them.
+//! Payers build them, as do hubs and gateways that forward payments.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -10,7 +10,7 @@ use hundi_ledger::record::entry::{Header, SignedHeader};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Replica, Shelf};
 
-/// The offer of an encoded entry, with the newest records of its payer that are held.
+/// Builds the offer for an encoded entry from the newest records held of its payer.
 pub(crate) fn compose(
     replica: &Replica,
     shelf: &dyn Shelf,

@@ -2,8 +2,8 @@
 //! from their summaries, and items are loaded on demand.
 //!
 //! Summaries are engine state, written atomically with the items that they describe. A store from
-//! an older build has none. It is loaded in full once (`load.rs`), later calls write the summaries,
-//! and a marker records when they are complete.
+//! an older build has none. It is loaded in full once (`full_load.rs`), later calls write the
+//! summaries, and a marker records when they are complete.
 
 use crate::config::Config;
 use crate::engine::{Engine, Parts};
@@ -20,7 +20,12 @@ use hundi_ledger::replica::range::{Positions, Range};
 use hundi_ledger::replica::{Change, Key, Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
 
-/// An engine that is about to be opened, while its stored state is read.
+/// Loads an engine from stored per-author summaries, without reading or verifying every item.
+///
+/// 1. Call [`EngineLoader::new`] with the stored certificates and bulletins.
+/// 2. Pass every stored state row to [`EngineLoader::state`].
+/// 3. If [`EngineLoader::is_complete`] is true, call [`EngineLoader::finish`]. Otherwise fall back
+///    to [`Engine::load`].
 pub struct EngineLoader {
     replica: Replica,
     state: Vec<(Vec<u8>, Vec<u8>)>,
@@ -29,8 +34,10 @@ pub struct EngineLoader {
 }
 
 impl EngineLoader {
-    /// Begins with the stored items about banks: certificates and bulletins. `config` and `author`,
-    /// whose device this is, say what is kept of others.
+    /// Starts loading. `banks` holds the stored certificates and bulletins, as encoded items.
+    ///
+    /// `author` is this device's identity, if it has a wallet. Together with `config`, it
+    /// determines which other authors are replicated.
     pub fn new(
         config: &Config,
         network: Network,
@@ -51,13 +58,13 @@ impl EngineLoader {
             let nothing: BTreeMap<Key, Vec<u8>> = BTreeMap::new();
             let verified = replica.trust().verify(item).ok();
             let applied = verified.map(|item| replica.apply(item, &nothing));
-            // What is stored is what was held, all of it.
+            // The store mirrors the replica, so each item must apply without displacing another.
             sound &= applied.is_some_and(|applied| applied.changes.len() == 1);
         }
         Self { replica, state: Vec::new(), marked: false, sound }
     }
 
-    /// Takes one part of the engine's own state, in any order.
+    /// Adds one row that was written by [`crate::Write::State`]. Rows may come in any order.
     pub fn state(&mut self, key: &[u8], bytes: &[u8]) {
         if is_mark(key) {
             self.marked = marks(&self.replica, bytes);
@@ -69,16 +76,18 @@ impl EngineLoader {
         }
     }
 
-    /// Whether everything that it takes was there. Otherwise use [`Engine::load`].
+    /// Returns whether the summaries are complete, valid and match the configuration. If not, use
+    /// [`Engine::load`] instead.
     pub fn is_complete(&self) -> bool {
         self.marked && self.sound
     }
 
-    /// The engine as it was when the last acknowledged persist was written. Without `keys` it is a
-    /// relay. `shelf` shows what is stored.
+    /// Builds the engine. Call this only if [`EngineLoader::is_complete`] is true.
+    ///
+    /// `shelf` is the driver's item store. Without `keys`, the engine only relays.
     ///
     /// # Errors
-    /// See [`LoadError`].
+    /// Returns [`LoadError`] if the stored state is corrupt or does not match `keys`.
     pub fn finish(
         mut self,
         config: Config,
@@ -91,7 +100,8 @@ impl EngineLoader {
         let mut wallet = Wallet::load(replica.network(), keys, self.state)?;
         let (mut stored, mut superfluous) = (StoreOverlay::default(), Vec::new());
         if let Some(wallet) = &mut wallet {
-            // What only the wallet kept may be admitted by now, as it would be by a load in full.
+            // The replica may now accept entries that only the wallet retained, as it would in a
+            // full load.
             for author in wallet.authors().collect::<BTreeSet<AuthorId>>() {
                 replica.reread(author, shelf);
             }
@@ -104,7 +114,8 @@ impl EngineLoader {
     }
 }
 
-/// Shows the replica the receipts that only the wallet kept. Returns what it lets go of for them.
+/// Applies the receipts that only the wallet retained to the replica. Returns the keys of the items
+/// that they displace.
 fn retake_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -> Vec<Key> {
     let receipts = wallet.own_keys().into_iter().filter(|key| matches!(key, Key::Receipt(..)));
     let lacking: Vec<Key> = receipts.filter(|key| !replica.is_cached(key)).collect();
@@ -123,8 +134,8 @@ fn retake_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) ->
     gone
 }
 
-/// A replica that keeps what the configuration says. The scope of a device with a small budget is
-/// the one in which its own author lies, so that its own log is a part of what it agrees on.
+/// Creates an empty replica with the configured scope (shard). The scope includes `author`, so that
+/// a device's own log is always in its replicated core.
 pub(crate) fn new_replica(config: &Config, network: Network, author: Option<AuthorId>) -> Replica {
     let position = author.map_or(0, |author| Positions::new(&network.id()).of(&author));
     let scope = Range::around(config.scope_bits, position);

@@ -1,9 +1,9 @@
-//! A gateway's durable hand-over between its mesh node and its bank, so that a start need not
+//! A gateway's durable handover between its mesh node and its bank, so that start-up need not
 //! compare their whole stores.
 //!
-//! The *outbox* lists the stored items that the bank has yet to process, except entries: those stay
-//! undecided until it has. The *cursor* records how far the bank's records have been published.
-//! Without a cursor, the gateway compares everything.
+//! The *outbox* lists the stored items that the bank has yet to process. It omits entries, which
+//! simply stay undecided until processed. The *cursor* records how far the bank's records have been
+//! published. Without a cursor, the gateway compares everything.
 
 use crate::caps::Cap;
 use crate::error::LoadError;
@@ -23,12 +23,13 @@ pub(crate) struct Outbox {
     pub(crate) is_enabled: bool,
     keys: BTreeMap<Key, ()>,
     cursor: Option<Vec<u8>>,
-    /// An item found no room, so no cursor may be stored before the next start.
+    /// Whether an item was dropped from the full outbox. If so, no cursor may be stored until the
+    /// next start.
     has_overflowed: bool,
 }
 
 impl Outbox {
-    /// Takes its rows out of the stored state.
+    /// Removes the outbox's rows from `state` and decodes them.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         let cursor = state.extract_if(.., |(key, _)| key == CURSOR_KEY).next().map(|row| row.1);
         Ok(Self { keys: take_rows(state, PREFIX)?, cursor, ..Self::default() })
@@ -50,7 +51,7 @@ impl Outbox {
         }
     }
 
-    /// Lists a new item, unless it is one of the records that the bank publishes.
+    /// Adds a new item to the outbox, unless the bank itself published it.
     pub(crate) fn note_new(&mut self, step: &mut Step<'_>, key: Key, source: Source) {
         if source != Source::Local || matches!(key, Key::Receipt(..) | Key::Proof(_)) {
             self.add(step, key);

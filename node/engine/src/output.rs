@@ -3,12 +3,14 @@
 //! A driver must:
 //!
 //! 1. Execute outputs in order, finishing those of one call before those of the next.
-//! 2. Apply each [`Output::Persist`] atomically, in ascending order, and acknowledge it with
-//!    [`crate::Input::Persisted`].
-//! 3. Delay an output with an `after` number until that persist is durable, and drop the output if
-//!    the persist fails.
-//! 4. Read the bytes of a [`Payload::Item`] or [`Output::Publish`] before applying the persist that
-//!    follows the one named, so that a delete cannot overtake a send.
+//! 2. Apply each write batch ([`Output::Persist`]) atomically, in ascending order, and acknowledge
+//!    it with [`crate::Input::Persisted`] once it is durable. Report a failure with
+//!    [`crate::Input::PersistFailed`].
+//! 3. Delay an output with an `after` number until that batch is durable, and drop the output if
+//!    the batch fails. If a payment were sent and then lost in a crash, the device would reuse its
+//!    sequence number, which peers treat as a double spend.
+//! 4. Read the bytes of a [`Payload::Item`] or [`Output::Publish`] before applying the batch that
+//!    follows its `after` batch, so that a delete cannot overtake a send.
 
 pub use crate::error::{PayError, RefundError, RequestError, SignError, WalletUnavailable};
 use crate::input::LinkId;
@@ -20,232 +22,247 @@ use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
 
-/// One change of what is stored.
+/// One change to the driver's store, which has two key spaces: items and engine state.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Write {
-    /// Store an encoded item.
+    /// Inserts or replaces an item.
     Item {
-        /// Where.
+        /// The item's key.
         key: Key,
-        /// The item.
-        bytes: Vec<u8>,
-    },
-    /// Forget an item.
-    DeleteItem {
-        /// Where.
-        key: Key,
-    },
-    /// Store a part of the engine's own state, opaque to the driver and private to this device.
-    State {
-        /// Where.
-        key: Vec<u8>,
-        /// The state.
-        bytes: Vec<u8>,
-    },
-    /// Forget a part of the engine's own state.
-    DeleteState {
-        /// Where.
-        key: Vec<u8>,
-    },
-}
-
-/// What a link carries.
-#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Payload {
-    /// This message.
-    Message(Vec<u8>),
-    /// The byte [`hundi_ledger::sync::TAG_ITEM`], then the item stored under this key. If it is
-    /// not stored any more, nothing.
-    Item(Key),
-}
-
-/// What becomes of a gossiped item.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Acceptance {
-    /// New and certified: forward it.
-    Accept,
-    /// Known, not yet certified, or not of use here: do not forward it, and blame nobody.
-    Ignore,
-    /// No honest node forwards this: do not forward it, and count it against the peer.
-    Reject,
-}
-
-/// Why the engine closes a link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum CloseReason {
-    /// The peer has sent too much that no honest peer sends.
-    Misbehaviour,
-    /// More links than the engine serves.
-    TooManyLinks,
-}
-
-/// What became of one published item.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Published {
-    /// New: held now, and forwarded.
-    Taken,
-    /// Held already, or older than what is held.
-    Known,
-    /// No grant or certificate that is held certifies it: publish that first.
-    Uncertified,
-    /// Certified, but outside what this node carries (decided, beyond the window or the grant).
-    NotCarried,
-    /// Not an item of this network, or not signed by whom it names.
-    Invalid,
-    /// The store has failed; nothing is taken.
-    Failed,
-}
-
-/// The answer to a command.
-#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Answer {
-    /// To [`crate::Command::Request`].
-    Request(Result<PaymentRequest, RequestError>),
-    /// To [`crate::Command::Pay`]: the payment's id.
-    Pay(Result<Hash, PayError>),
-    /// To [`crate::Command::Refund`]: the refund's id.
-    Refund(Result<Hash, RefundError>),
-    /// To [`crate::Command::Close`]: the id of the entry.
-    Close(Result<Hash, SignError>),
-    /// To [`crate::Command::RequestGrant`]: the id of the entry.
-    RequestGrant(Result<Hash, SignError>),
-    /// To [`crate::Command::Publish`]: what became of each item, in order.
-    Publish(Vec<Published>),
-    /// To [`crate::Command::Tell`]: how often the peer was told something on this link, this time included;
-    /// none when it cannot be told now.
-    Tell(Option<u64>),
-    /// To [`crate::Command::Withdraw`]: the payment that has answered it already, if one has.
-    Withdraw(Option<Hash>),
-    /// To [`crate::Command::Recall`]: the entries that bring it back, oldest first.
-    Recall(Result<Vec<Hash>, PayError>),
-}
-
-/// Something that others may want to know.
-#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Event {
-    /// A new item is stored under this key.
-    ItemNew {
-        /// Where.
-        key: Key,
-    },
-    /// Only with [`crate::Config::intake`]: a verified entry of a certified author that no relay
-    /// carries (decided, beyond the window, one of too many), but its bank may want. The same one
-    /// may come again.
-    Intake {
         /// The encoded item.
         bytes: Vec<u8>,
     },
-    /// A payment, refund or other own entry is in another state.
+    /// Deletes an item.
+    DeleteItem {
+        /// The item's key.
+        key: Key,
+    },
+    /// Inserts or replaces a row of engine state. Rows are opaque to the driver and private to this
+    /// device.
+    State {
+        /// The row's key.
+        key: Vec<u8>,
+        /// The row's value.
+        bytes: Vec<u8>,
+    },
+    /// Deletes a row of engine state.
+    DeleteState {
+        /// The row's key.
+        key: Vec<u8>,
+    },
+}
+
+/// The content of an [`Output::Send`].
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Payload {
+    /// A message to send as it is.
+    Message(Vec<u8>),
+    /// A stored item, to send as the byte [`hundi_ledger::sync::TAG_ITEM`] followed by the item's
+    /// bytes. Send nothing if the item is not in the store.
+    Item(Key),
+}
+
+/// The engine's verdict on a gossiped item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Acceptance {
+    /// The item is new and valid. Forward it.
+    Accept,
+    /// The item is already known, cannot be verified yet, or is not relayed by this node. Do not
+    /// forward it or penalise the peer.
+    Ignore,
+    /// The item is invalid. Do not forward it, and penalise the peer.
+    Reject,
+}
+
+/// The reason that the engine closes a link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum CloseReason {
+    /// The peer has sent too many malformed messages or invalid items.
+    Misbehaviour,
+    /// The link was rejected or evicted at the connection limit.
+    TooManyLinks,
+}
+
+/// The result of importing one item with [`crate::Command::Publish`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Published {
+    /// The item is new, and is stored and forwarded.
+    Taken,
+    /// The item is already held, or superseded by a record that is.
+    Known,
+    /// The grant or certificate that validates the item is missing. Publish that first.
+    Uncertified,
+    /// The author is certified, but this node does not carry the item, for example because it
+    /// exceeds the author's grant or window of undecided entries.
+    NotCarried,
+    /// The item is malformed, belongs to another network or has an invalid signature.
+    Invalid,
+    /// The store has failed, so the item was not processed.
+    Failed,
+}
+
+/// The response to a [`crate::Command`]. [`crate::ask::Ask::read`] extracts the typed value.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Answer {
+    /// Response to [`crate::Command::Request`]: the request to show to the payer.
+    Request(Result<PaymentRequest, RequestError>),
+    /// Response to [`crate::Command::Pay`]: the payment's id.
+    Pay(Result<Hash, PayError>),
+    /// Response to [`crate::Command::Refund`]: the refund's id.
+    Refund(Result<Hash, RefundError>),
+    /// Response to [`crate::Command::Close`]: the id of the closing entry.
+    Close(Result<Hash, SignError>),
+    /// Response to [`crate::Command::RequestGrant`]: the id of the request entry.
+    RequestGrant(Result<Hash, SignError>),
+    /// Response to [`crate::Command::Publish`]: the result for each item, in order.
+    Publish(Vec<Published>),
+    /// Response to [`crate::Command::Tell`]: the batch's number on the link, counting from 1, or
+    /// `None` if it cannot be sent now.
+    Tell(Option<u64>),
+    /// Response to [`crate::Command::Withdraw`]: the payment's id, if the request was already paid.
+    Withdraw(Option<Hash>),
+    /// Response to [`crate::Command::Recall`]: the ids of all undecided recall entries, oldest
+    /// first.
+    Recall(Result<Vec<Hash>, PayError>),
+}
+
+/// A notification for the application, such as its user interface or a gateway's bank.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub enum Event {
+    /// A new item was stored.
+    ItemNew {
+        /// The item's key.
+        key: Key,
+    },
+    /// A verified entry arrived that relays do not carry but its bank may need: it appears already
+    /// decided, or exceeds its author's limits.
+    ///
+    /// Emitted only with [`crate::Config::intake`]. The same entry may be reported more than once.
+    Intake {
+        /// The entry, as an encoded item.
+        bytes: Vec<u8>,
+    },
+    /// An entry in the wallet's history was added or updated. Read it with
+    /// [`crate::Engine::payment`].
     PaymentChanged {
         /// The entry's id.
         id: Hash,
-        /// The state it is in now.
+        /// The entry's current state.
         state: PaymentState,
     },
-    /// An entry of this device's own key exists that this device did not sign: it has stopped
-    /// signing for good and must enrol a new key.
+    /// This device's key has signed an entry that its log lacks, so the device was cloned or
+    /// restored from a backup. It has permanently stopped signing and must enrol a new key.
     Stopped,
-    /// An author is proven to have contradicted itself.
+    /// An author was proven to have signed contradictory entries, as in a double spend.
     Proven {
-        /// The author.
+        /// The offending author.
         author: AuthorId,
     },
-    /// A bank has signed two different records where there may be one. Stored as evidence.
+    /// A bank has signed two conflicting records where only one may exist. The conflict is stored
+    /// as evidence.
     BankFault {
-        /// The id of the record that was held.
+        /// The id of the record that was already held.
         held: Hash,
-        /// The record that arrived, as an encoded item.
+        /// The conflicting record, as an encoded item.
         arrived: Vec<u8>,
     },
-    /// A peer has proved to hold the key of an author.
+    /// A peer has authenticated by proving that it holds an author's key. The key is not
+    /// necessarily certified by a bank.
     LinkProved {
-        /// The link.
+        /// The peer's link.
         link: LinkId,
-        /// The author.
+        /// The peer's identity.
         author: AuthorId,
     },
     /// A sync session ended.
     Synced {
-        /// The link.
+        /// The session's link.
         link: LinkId,
         /// Whether both sides ended with equal fingerprints.
         in_sync: bool,
     },
 }
 
-/// One thing to do. `after` is the number of the persist that must be durable first; 0 for none.
+/// An action for the driver to execute.
+///
+/// An `after` field is the number of the [`Output::Persist`] that must be durable before the action
+/// is executed, or 0 if there is none. The [module documentation](crate::output) has the full
+/// contract.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Output {
-    /// Make these durable, as one unit.
+    /// Writes a batch to the store atomically and durably. A call emits at most one, as its first
+    /// output.
     Persist {
-        /// Ascending by one from 1 in the life of an engine.
+        /// The batch's number. Each engine instance counts up from 1.
         number: u64,
-        /// What, in order.
+        /// The changes, to apply in order.
         writes: Vec<Write>,
     },
-    /// Send on a link.
+    /// Sends a message on a link.
     Send {
-        /// The link.
+        /// The link to send on.
         link: LinkId,
-        /// What must be durable first.
+        /// The write batch that must be durable first.
         after: u64,
-        /// What to send.
+        /// The message or stored item to send.
         payload: Payload,
     },
-    /// Gossip the item stored under this key.
+    /// Broadcasts a stored item by gossip.
     Publish {
-        /// What must be durable first.
+        /// The write batch that must be durable first.
         after: u64,
-        /// Which.
+        /// The item's key.
         key: Key,
     },
-    /// What becomes of a gossiped item.
+    /// Tells the transport whether to forward the item of a [`crate::Input::Gossip`].
     GossipVerdict {
-        /// What must be durable first.
+        /// The write batch that must be durable first.
         after: u64,
-        /// As in the input.
+        /// The `handle` of the input.
         handle: u64,
-        /// What becomes of it.
+        /// Whether to forward the item, or to penalise its sender.
         verdict: Acceptance,
     },
-    /// Close a link. [`crate::Input::LinkDown`] need not follow.
+    /// Closes a link. The engine has already dropped it, so [`crate::Input::LinkDown`] is optional.
     CloseLink {
-        /// The link.
+        /// The link to close.
         link: LinkId,
-        /// Why.
+        /// The reason for closing it.
         reason: CloseReason,
     },
-    /// Answer a command.
+    /// Returns the response to a [`crate::Input::Command`].
     Answer {
-        /// What must be durable first.
+        /// The write batch that must be durable first.
         after: u64,
-        /// As in the input.
+        /// The `id` of the input.
         id: u64,
-        /// The answer.
+        /// The command's result.
         answer: Answer,
     },
-    /// Tell whoever listens.
+    /// Delivers an event to the application.
     Event {
-        /// What must be durable first.
+        /// The write batch that must be durable first.
         after: u64,
-        /// What happened.
+        /// The event to deliver.
         event: Event,
     },
-    /// Send [`crate::Input::Tick`] at this time, Unix milliseconds, instead of the time said before.
+    /// Sets the timer for the next [`crate::Input::Tick`], replacing any previous one.
     WakeAt {
-        /// When.
+        /// The time of the tick, in Unix milliseconds.
         ms: u64,
     },
 }
 
-/// What to do next, in order. Its length is bounded by [`crate::limits::OUTPUTS_MAX`], the writes
-/// of its one persist by what is stored.
+/// The outputs of one engine call, in execution order. Dereferences to a slice of [`Output`].
+///
+/// The length is bounded by [`crate::limits::OUTPUTS_MAX`]. The size of the write batch is bounded
+/// only by the contents of the store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[must_use]
 pub struct Outputs(pub(crate) Vec<Output>);
 
 impl Outputs {
-    /// The outputs.
+    /// Converts the outputs into a vector.
     pub fn into_inner(self) -> Vec<Output> {
         self.0
     }

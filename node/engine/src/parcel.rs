@@ -1,8 +1,9 @@
-//! Courier parcels: batches of items carried from a village's box to a bank, and the bank's
-//! responses.
+//! Courier parcels: batches of items that a phone carries from a village hub (box) to a bank, and
+//! the bank's responses.
 //!
-//! Both bypass the courier's own engine. Its driver sends [`leave`] on the link to the box and
-//! reassembles the parcel with [`ParcelReceiver`].
+//! Both bypass the courier's own engine. Its driver sends the messages from [`leave`] on the link
+//! to the hub, and reassembles the hub's parcel with [`ParcelReceiver`]. At the bank,
+//! [`Engine::answers`] builds the response.
 
 use crate::engine::Engine;
 use crate::limits::PARCEL_BYTES_MAX;
@@ -17,12 +18,12 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::trust::Trust;
 
-/// What a box gives a courier.
+/// A batch of items that a village hub gives to a courier for the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Parcel {
-    /// Encoded items.
+    /// The items, encoded.
     pub items: Vec<Vec<u8>>,
-    /// How many payments the box says they are.
+    /// The number of payments among the items, as claimed by the hub.
     pub payments: u32,
 }
 
@@ -31,12 +32,13 @@ pub(crate) fn messages(parcel: Parcel) -> impl Iterator<Item = Message> {
     items.map(Message::ParcelItem).chain([Message::ParcelEnd { payments: parcel.payments }])
 }
 
-/// The messages that leave answers at a box and ask for its parcel. When that comes, the box has stored them.
+/// Returns the messages that deliver the bank's `answers` to a hub and request its next parcel. The
+/// parcel's arrival confirms that the hub has stored the answers.
 pub fn leave(answers: Vec<Vec<u8>>) -> impl Iterator<Item = Vec<u8>> {
     messages(Parcel { items: answers, payments: 0 }).map(|message| message.encode())
 }
 
-/// A parcel while it comes.
+/// Reassembles a [`Parcel`] from a hub's messages.
 #[derive(Debug, Default)]
 pub struct ParcelReceiver {
     items: Vec<Vec<u8>>,
@@ -44,12 +46,14 @@ pub struct ParcelReceiver {
 }
 
 impl ParcelReceiver {
-    /// Whether a message of a box is a piece of a parcel, and not for the engine.
+    /// Returns whether a message from a hub is part of a parcel. If so, pass it to
+    /// [`ParcelReceiver::take`] instead of the engine.
     pub fn is_piece(message: &[u8]) -> bool {
         matches!(message.first(), Some(&(TAG_PARCEL_ITEM | TAG_PARCEL_END)))
     }
 
-    /// Takes a piece; the last one gives the parcel. What is more than a parcel is left out.
+    /// Consumes one message, and returns the parcel after the last. Items beyond
+    /// [`PARCEL_BYTES_MAX`] are dropped.
     pub fn take(&mut self, message: &[u8]) -> Option<Parcel> {
         match Message::decode(message).ok()? {
             Message::ParcelItem(item) if !item.is_empty() => {
@@ -72,12 +76,13 @@ pub struct ParcelSubjects(BTreeMap<AuthorId, Subject>);
 #[derive(Clone, Debug, Default)]
 struct Subject {
     entries: BTreeSet<Hash>,
-    /// The verified entry with the highest serial, and so the last grant to lapse.
+    /// The verified entry under the highest grant serial, which is the last grant to expire.
     newest: Option<(Hash, Header)>,
 }
 
 impl ParcelSubjects {
-    /// Reads a parcel. It verifies only as many signatures as it takes to trust each author's items.
+    /// Indexes a parcel's items by author. It verifies only the signatures needed to authorise the
+    /// response for each author.
     pub fn read(trust: &Trust, items: &[Vec<u8>]) -> Self {
         let mut about: BTreeMap<AuthorId, Subject> = BTreeMap::new();
         for item in items.iter().filter_map(|it| Item::decode(&trust.network().id(), it).ok()) {
@@ -102,7 +107,8 @@ impl ParcelSubjects {
 }
 
 impl Engine {
-    /// Whether banks have decided all entries of a parcel. `shelf` as in [`Engine::handle`].
+    /// Returns whether the banks have decided all entries of a parcel. `shelf` is as for
+    /// [`Engine::handle`].
     pub fn has_answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> bool {
         about.0.iter().all(|(id, Subject { entries, .. })| {
             let author = self.author(id, shelf);
@@ -110,8 +116,9 @@ impl Engine {
         })
     }
 
-    /// The response to a parcel: the banks' own records, its subjects' grants and evidence, and the
-    /// checkpoints of the authors whose entries it submits.
+    /// Builds the response to a parcel, as encoded items: the banks' certificates and bulletins,
+    /// the grants and alerts of the parcel's authors, and the checkpoints of those whose entries it
+    /// contains.
     pub fn answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         let (replica, view) = (self.replica(), self.view(shelf));
         let trust = replica.trust();
@@ -125,12 +132,14 @@ impl Engine {
                 entitles(replica, author, header, author.entries().any(|it| it.id == *entry))
             });
             keys.extend(is_entitled.then_some(Key::Checkpoint(*id)));
-            // An alert's grant may have expired, and a node takes no evidence without it.
+            // Include an alert's grant even if it has expired, because nodes reject the alert
+            // without it.
             let alert = replica.alert(id).filter(|key| matches!(key, Key::Grant(..)));
             keys.extend(alert.filter(|key| !grants.contains(key)));
             keys.extend([Key::Freeze(*id), Key::Proof(*id)]);
         }
-        // The time comes last, so that nothing lapses before its outcome.
+        // Bulletins go last, so that advancing bank time cannot expire a payment before its outcome
+        // is applied.
         keys.extend(trust.network().definition().banks.iter().map(|it| Key::Bulletin(it.number)));
         keys.iter().filter_map(|key| view.item(key)).collect()
     }

@@ -4,30 +4,33 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::money::Amount;
 
-/// Where a payment (or refund, or another own entry) stands, as far as this device can see. The
-/// bank sees more steps between: submitted, posted.
+/// The state of a payment, refund or other wallet entry, as far as this device knows.
+///
+/// A successful payment normally goes from `Signed` through `Received` to `Settled`. The bank's
+/// intermediate states (submitted, posted) are not visible here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub enum PaymentState {
-    /// Signed and durable: counts against the limit.
+    /// The payer has signed and stored the entry, and it counts against the offline limit.
     Signed,
-    /// Has reached the payee, who has given no final verdict yet.
+    /// The payee has the entry, but has not given a final verdict.
     Delivered,
-    /// The payee has accepted it with a signature.
+    /// The payee has accepted the payment with a signed receipt.
     Received,
-    /// The bank has paid the payee: final.
+    /// The bank has paid the payee. This is final unless the bank returns the money, as after a
+    /// signed refusal.
     Settled,
-    /// The payee has refused it with a signature.
+    /// The payee has refused the payment with a signed receipt, or the bank has returned it.
     Refused,
-    /// The bank has rejected it.
+    /// The bank has rejected the entry.
     Rejected,
-    /// The bank has found a contradiction; a review decides.
+    /// The bank has found a conflicting entry by the payer, and a review will decide.
     Contested,
-    /// The bank's time to honour it has run out, and no outcome is known.
+    /// The claim period has expired without a known outcome.
     Lapsed,
 }
 
 impl PaymentState {
-    /// The word for it, the same everywhere.
+    /// Returns the state's lower-case name, as used in all user interfaces and APIs.
     pub fn word(self) -> &'static str {
         match self {
             Self::Signed => "signed",
@@ -42,26 +45,26 @@ impl PaymentState {
     }
 }
 
-/// What an entry is for.
+/// The purpose of a wallet entry.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Purpose {
-    /// Pays a request.
+    /// Pays a payment request.
     Payment {
-        /// The request.
+        /// The id of the payment request.
         request: RequestId,
-        /// By the network's numbering; 0 when not stated.
+        /// The spending category, in the network's numbering, or 0 if unspecified.
         category: u8,
     },
-    /// Returns a payment or part of it.
+    /// Refunds all or part of a payment.
     Refund {
-        /// The payment's id.
+        /// The id of the refunded payment.
         original: Hash,
     },
-    /// Asks the bank for a grant with this limit; pays nobody.
+    /// Asks the bank for a spending grant. Moves no money.
     GrantRequest {
-        /// The limit.
+        /// The requested offline limit, or zero to let the bank choose.
         limit: Amount,
     },
-    /// Ends a grant; pays nobody.
+    /// Closes a spending grant. Moves no money.
     Close,
 }

@@ -1,7 +1,7 @@
-//! Store-and-forward mailbox of a village's box.
+//! Store-and-forward mailbox of a village hub (box).
 //!
 //! A web wallet does not replicate other users' entries, so it cannot scan them for incoming
-//! payments. Instead the payer names the payee, and the box stores the addressed payment (a
+//! payments. Instead the payer names the payee, and the hub stores the addressed payment (a
 //! *letter*) until the payee has responded and the bank has decided it. Each wallet receives only
 //! the items that concern it.
 
@@ -32,7 +32,7 @@ use hundi_ledger::verdict::payee::DeferReason;
 use letters::{Address, Letter, Letters, Payment};
 use villagers::RecentUsers;
 
-/// What the post office works with in one call.
+/// The engine state that the mailbox borrows for one call.
 pub(crate) struct MailboxContext<'a, 's> {
     pub(crate) step: &'a mut Step<'s>,
     pub(crate) replica: &'a Replica,
@@ -46,7 +46,7 @@ pub(crate) struct Mailbox {
 }
 
 impl Mailbox {
-    /// Takes what a box has kept out of the stored state.
+    /// Removes the mailbox's rows from `state` and decodes them.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         Ok(Self {
             letters: Letters::take(state)?,
@@ -59,12 +59,13 @@ impl Mailbox {
         self.villagers.iter()
     }
 
-    /// The recent users, and the payers of the letters.
+    /// Returns the hub's recent users, and the payers of the stored payments.
     pub(crate) fn authors(&self) -> impl Iterator<Item = AuthorId> {
         self.villagers().chain(self.letters.iter().map(|(address, _)| address.payer))
     }
 
-    /// Passes a payer's sealed card to the payee, and keeps it while a payment waits for that payee.
+    /// Forwards a payer's encrypted name card to the payee, and stores it while a payment waits for
+    /// that payee.
     pub(crate) fn card(
         &mut self,
         round: &mut MailboxContext<'_, '_>,
@@ -83,12 +84,13 @@ impl Mailbox {
         }
     }
 
-    /// Payments whose payees have not come for them.
+    /// Returns the number of stored payments that their payees have not acknowledged.
     pub(crate) fn waiting(&self) -> usize {
         self.letters.iter().filter(|(_, letter)| letter.payment.is_some()).count()
     }
 
-    /// A payment has come on a link: from its payer's page for that payee, or from another node for whomever it pays.
+    /// Stores a payment and offers it to its possible payees. `payee` is set if the payer's web
+    /// wallet sent it, and `None` if another node did.
     pub(crate) fn posted(
         &mut self,
         round: &mut MailboxContext<'_, '_>,
@@ -98,7 +100,7 @@ impl Mailbox {
         previous: Option<SignedHeader>,
     ) {
         let address = Address { payer: entry.header().author, entry: entry.id(), payee };
-        // Boxes pass payments on to each other: each does so once.
+        // Hubs relay payments to each other, so drop duplicates to prevent loops.
         if payee.is_none() && self.letters.of(&address.payer).any(|(it, _)| it.entry == entry.id())
         {
             return;
@@ -112,13 +114,13 @@ impl Mailbox {
         self.letters.put(round, address, letter);
         let pages = round.pages_of(|author| payee.is_none_or(|payee| payee == author));
         pages.iter().for_each(|page| round.links.say(round.step, *page, &offer));
-        // The payee may be a device of its own, or at another box.
+        // The payee may be a standalone node, or connected to another hub.
         if payee.is_none() || pages.is_empty() {
             round.links.pass_on(round.step, round.replica, from, &offer);
         }
     }
 
-    /// A page has ended its first session on a link: it gets what waits for it.
+    /// Sends a web wallet its waiting payments and name cards, after the link's first sync session.
     pub(crate) fn met(
         &mut self,
         round: &mut MailboxContext<'_, '_>,
@@ -143,7 +145,8 @@ impl Mailbox {
         }
     }
 
-    /// A payee has taken a payment, from the box or by code. Its receipt goes to the payer, and with couriers to the bank.
+    /// Handles a payee's acknowledgement of a payment, received from this hub or by QR code. The
+    /// receipt is forwarded to the payer and stored for couriers.
     pub(crate) fn answered(
         &mut self,
         round: &mut MailboxContext<'_, '_>,
@@ -170,7 +173,7 @@ impl Mailbox {
         self.letters.put(round, address, letter);
     }
 
-    /// A payee has no verdict yet: the payer hears why.
+    /// Forwards a payee's "no verdict yet" reply to the payer.
     pub(crate) fn not_now(
         &self,
         round: &mut MailboxContext<'_, '_>,
@@ -188,7 +191,8 @@ impl Mailbox {
         }
     }
 
-    /// An item is new: the pages get it whom it concerns, and letters go that have served.
+    /// Pushes a new item to the web wallets that it concerns, and deletes the letters that it makes
+    /// obsolete.
     pub(crate) fn forward(&mut self, round: &mut MailboxContext<'_, '_>, key: Key, source: Source) {
         let is_by_page = source.link().is_some_and(|link| round.links.is_page(link));
         let letters = &self.letters;
@@ -198,7 +202,8 @@ impl Mailbox {
             Key::Checkpoint(payer) => {
                 payer == page || letters.of(&payer).any(|(it, _)| it.payee == Some(page))
             }
-            // Only a page says which payment its receipt is about.
+            // A receipt from another node does not say which payment it is for, so send it to every
+            // payer waiting for its signer.
             Key::Receipt(signer, _) if !is_by_page => letters
                 .of(&page)
                 .any(|(it, letter)| it.payee == Some(signer) && letter.payment.is_some()),
@@ -207,7 +212,7 @@ impl Mailbox {
         let pages = round.links.pages(round.replica).filter(|page| concerns(page.author));
         let pages = pages.map(|page| page.link).filter(|page| source.link() != Some(*page));
         for page in pages.collect::<Vec<_>>() {
-            // A page takes a warning only about somebody whom it knows.
+            // A wallet accepts an alert only for a known author, so send the author's grant first.
             if let Some(grant) = alert_grant(round.replica, &key) {
                 round.step.send(page, Payload::Item(grant));
             }
@@ -216,8 +221,9 @@ impl Mailbox {
         self.sweep(round, key);
     }
 
-    /// Forgets letters about payments that the bank has decided: those that are answered, and those that nobody has come for in
-    /// long. A refusal stays while the bank says that it has paid: it has not heard of it.
+    /// Deletes the letters of decided payments that are acknowledged or have expired uncollected. A
+    /// refusal is kept while the bank reports the payment as settled, since the bank has yet to see
+    /// it.
     fn sweep(&mut self, round: &mut MailboxContext<'_, '_>, news: Key) {
         let has_served = |address: &Address, letter: &Letter| match news {
             Key::Checkpoint(payer) if payer == address.payer && letter.payment.is_none() => {
@@ -242,13 +248,15 @@ impl Mailbox {
 }
 
 impl MailboxContext<'_, '_> {
-    /// A box that was without power may not know the time; its banks do.
+    /// Returns the latest of local time and all bank times, because a hub's clock may be wrong
+    /// after a power cut.
     fn now(&self) -> u32 {
         let banks = self.replica.trust().network().definition().banks.iter();
         banks.map(|bank| self.replica.bank_time(bank.number)).fold(self.step.now(), u32::max)
     }
 
-    /// The links of those pages. One that has not ended a session may not have heard of a freeze: it gets its letters then.
+    /// Returns the links of the matching web wallets. Wallets that have not finished a sync session
+    /// are excluded, because they may not know of a freeze yet.
     fn pages_of(&self, is_meant: impl Fn(AuthorId) -> bool) -> Vec<LinkId> {
         let pages = self.links.pages(self.replica).filter(|it| it.is_met && is_meant(it.author));
         pages.map(|page| page.link).collect()

@@ -4,7 +4,7 @@
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, Signature};
 use hundi_ledger::sign::{self, SecretKey};
 
-/// What is signed: a hash in a domain of its own, so that it is no record's id.
+/// Returns the hash that a peer signs. It is domain-separated, so it can never equal a record's id.
 fn challenge(
     network: &NetworkId,
     handshake_hash: &[u8; 32],
@@ -17,7 +17,8 @@ fn challenge(
     Hash(*hasher.finalize().as_bytes())
 }
 
-/// What a gateway signs with its settle key, as the end of the link that is (or is not) the initiator.
+/// Returns the hash that a gateway signs with its settlement key. `initiator` identifies the
+/// signer's end of the link.
 pub(crate) fn gateway_challenge(
     network: &NetworkId,
     handshake_hash: &[u8; 32],
@@ -28,7 +29,7 @@ pub(crate) fn gateway_challenge(
     Hash(*hasher.finalize().as_bytes())
 }
 
-/// Signs as the end of the link that is (or is not) the initiator.
+/// Signs the key proof for one end of a link, identified by `initiator`.
 pub(crate) fn sign(
     network: &NetworkId,
     handshake_hash: &[u8; 32],
@@ -39,7 +40,7 @@ pub(crate) fn sign(
     key.sign(&challenge(network, handshake_hash, initiator, author))
 }
 
-/// Whether the end of the link that is (or is not) the initiator holds the author's key.
+/// Verifies a key proof from one end of a link, identified by `initiator`.
 pub(crate) fn holds(
     network: &NetworkId,
     handshake_hash: &[u8; 32],

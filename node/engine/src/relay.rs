@@ -31,15 +31,15 @@ pub(crate) struct Relay {
     replica: Replica,
     verifier: Verifier,
     faults: Faults,
-    /// Whether what no relay carries is verified as well, because a bank may want it.
+    /// Whether to also verify entries that relays do not carry, for a gateway's bank.
     intake: bool,
-    /// Whether every author has a summary stored.
+    /// Whether every author has a stored summary.
     summarised: bool,
-    /// What loading found in the store beyond what is held; deleted with the first call.
+    /// Stored items that the load found unnecessary. The first call deletes them.
     superfluous: Vec<Key>,
-    /// Summaries that it found and that do not hold, with the mark; deleted likewise.
+    /// Keys of outdated summaries and of their completion marker. The first call deletes them.
     stale: Vec<Vec<u8>>,
-    /// Authors whose named grants are refused.
+    /// Authors whose personal data was erased, and whose named grants are therefore rejected.
     erased: BTreeSet<AuthorId>,
 }
 
@@ -67,7 +67,8 @@ impl From<VerifyError> for Published {
 }
 
 impl Relay {
-    /// A relay that holds what `replica` does. `summarised` says whether all of that was read from summaries.
+    /// Creates a relay. `summarised` says whether `replica` was restored from a complete set of
+    /// summaries.
     pub(crate) fn new(replica: Replica, faults: Faults, summarised: bool, intake: bool) -> Self {
         let (superfluous, stale) = (Vec::new(), Vec::new());
         let verifier = Verifier::default();
@@ -75,12 +76,12 @@ impl Relay {
         Self { replica, verifier, faults, intake, summarised, superfluous, stale, erased }
     }
 
-    /// Has the first call delete what the store holds beyond what is held: items, and parts of the state.
+    /// Schedules items and state rows for deletion in the first call.
     pub(crate) fn let_go(&mut self, items: Vec<Key>, state: Vec<Vec<u8>>) {
         (self.superfluous, self.stale) = (items, state);
     }
 
-    /// Begins a call.
+    /// Performs the deletions that were scheduled at load time.
     pub(crate) fn begin(&mut self, step: &mut Step<'_>) {
         for key in core::mem::take(&mut self.superfluous) {
             step.delete_item(key);
@@ -90,12 +91,12 @@ impl Relay {
         }
     }
 
-    /// Keeps so many authors in memory, once what has changed is written.
+    /// Shrinks the in-memory author cache to `resident` authors. Call it only after changes have
+    /// been written.
     pub(crate) fn evict(&mut self, resident: usize) {
         self.replica.evict(resident);
     }
 
-    /// What is held, for questions.
     pub(crate) fn replica(&self) -> &Replica {
         &self.replica
     }
@@ -116,7 +117,7 @@ impl Relay {
         self.faults.note(step, fault);
     }
 
-    /// Takes a verified item. What changes is to be stored.
+    /// Applies a verified item to the replica. The caller must persist the resulting changes.
     pub(crate) fn apply(&mut self, item: VerifiedItem, shelf: &dyn Shelf) -> Applied {
         match &item {
             VerifiedItem::Grant(grant)
@@ -132,18 +133,19 @@ impl Relay {
         let _forgotten = self.replica.forget_receipt(signer, id);
     }
 
-    /// Deletes the grants that reveal an author's name, and refuses them from now on.
+    /// Deletes the grants that reveal an author's name, and rejects such grants from now on.
     pub(crate) fn forget_names(&mut self, step: &mut Step<'_>, author: AuthorId) {
         self.erased.insert(author);
         self.replica.forget_names(author, step).into_iter().for_each(|change| step.change(change));
     }
 
-    /// A header that came with an entry, if its signature holds.
+    /// Verifies the header that accompanied an offered entry.
     pub(crate) fn verify_header(&mut self, header: SignedHeader) -> Option<Verified<SignedHeader>> {
         header.verify_with(&self.replica.network(), &mut self.verifier).ok()
     }
 
-    /// Verifies a record of a bank, unless this very one is held, or a proof.
+    /// Verifies a double-spend proof or a bank record. A record that is already held returns
+    /// `Known` without a signature check.
     pub(crate) fn verify_record(
         &mut self,
         item: Item,
@@ -158,7 +160,7 @@ impl Relay {
         Ok(self.replica.trust().verify_with(item, &mut self.verifier)?)
     }
 
-    /// Who is not certified or proven already needs no proof.
+    /// Verifies a double-spend proof, unless its author is uncertified or already has one.
     fn verify_proof(&mut self, proof: Proof) -> Result<VerifiedItem, Published> {
         let author = proof.author();
         if !self.replica.is_certified(&author) {
@@ -171,7 +173,7 @@ impl Relay {
         proof.map(VerifiedItem::Proof).map_err(|_| Published::Invalid)
     }
 
-    /// Verifies a receipt of a certified signer, or one that is awaited.
+    /// Verifies a receipt if its signer is certified or the wallet is waiting for it.
     pub(crate) fn verify_receipt(
         &mut self,
         receipt: Signed<Receipt>,
@@ -184,8 +186,8 @@ impl Relay {
         Ok(self.replica.trust().verify_with(receipt, &mut self.verifier)?)
     }
 
-    /// Verifies an entry that is carried, shows a contradiction, or is wanted by somebody else. Also says what becomes
-    /// of it where the replica is not to take it.
+    /// Verifies an entry if the replica would store it, it reveals a double spend, or the wallet or
+    /// bank wants it. The returned status is set if the entry must not be applied to the replica.
     pub(crate) fn verify_entry(
         &mut self,
         entry: Entry,
@@ -209,13 +211,14 @@ impl Relay {
         Ok((entry, left))
     }
 
-    /// Whether this very entry is held.
+    /// Returns whether the replica holds exactly this entry.
     pub(crate) fn holds(&self, entry: &Entry, shelf: &dyn Shelf) -> bool {
         let known = self.replica.author(&entry.header().author, shelf);
         known.is_some_and(|known| known.holds(&Claim::of(entry.header(), entry.id())))
     }
 
-    /// Whether an entry contradicts one that is held, of an author not yet proven to.
+    /// Returns whether an entry contradicts a held one, and its author has no double-spend proof
+    /// yet.
     fn contradicts(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> bool {
         if !self.replica.is_certified(author) || self.replica.is_proven(author) {
             return false;
@@ -224,7 +227,8 @@ impl Relay {
         known.is_some_and(|known| known.contradicted_by(claim).is_some())
     }
 
-    /// What the replica would say to an entry that it does not hold, if it would not take it.
+    /// Returns the status with which the replica would reject a new entry, or `None` if it would
+    /// accept it.
     fn refuses(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> Option<Status> {
         let Some(known) = self.replica.author(author, shelf) else {
             return Some(Status::MissingGrant);
@@ -240,7 +244,7 @@ impl Relay {
         }
     }
 
-    /// Whether this very record of a bank is held: then its signature has been verified.
+    /// Returns whether exactly this bank record is already held, and so needs no signature check.
     fn is_held(&self, item: &Item, shelf: &dyn Shelf) -> bool {
         let known = match item.subject() {
             Subject::Author(author) => self.replica.author(&author, shelf),

@@ -1,8 +1,10 @@
-//! Retention of the items that no checkpoint or grant ever ends: receipts and, in a named village,
-//! guests. A node without a village keeps both.
+//! Retention of items that no checkpoint or grant expiry removes: receipts and, in a village,
+//! guests (authors without a spending grant or undecided entry). A device without a village keeps
+//! both.
 //!
-//! Ages are stamped in sweeps and measured in the time of the node's own bank. A village sweeps only
-//! when a checkpoint arrives, so a receipt waits for two contacts with the bank, however far apart.
+//! Periodic sweeps timestamp the items, and ages are measured in the time of the node's own bank. A
+//! village node sweeps only when a checkpoint arrives, so a receipt survives until two contacts
+//! with the bank, however far apart.
 
 use crate::caps::Cap;
 use crate::error::LoadError;
@@ -20,12 +22,12 @@ use hundi_ledger::replica::{Key, Replica};
 
 const AGE_PREFIX: &[u8] = b"author/~age/";
 const TOMBSTONE_PREFIX: &[u8] = b"author/~tombstones/";
-/// Sweeps during the time for which items are kept.
+/// Number of sweeps per retention period.
 const SWEEPS: u32 = 12;
-/// Tombstones in one stored row.
+/// Maximum number of tombstones in one stored row.
 const TOMBSTONES_PER_ROW: usize = 512;
 
-/// The end of a row of tombstones in bank time, and its first id.
+/// The key of a row of tombstones: its expiry in bank time, and its first receipt id.
 type TombstoneRow = (u32, Hash);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,11 +49,11 @@ impl Policy {
     }
 }
 
-/// The stamps of one author.
+/// The retention timestamps of one author.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct Age {
     guest_since: Option<u32>,
-    /// Times, each with the start of the id of the newest receipt that had arrived by then.
+    /// Sweep times, each with the id prefix of the newest receipt that had arrived by then.
     receipts: Vec<(u32, [u8; 4])>,
 }
 
@@ -69,7 +71,7 @@ pub(crate) struct Retention {
     ages: BTreeMap<AuthorId, Age>,
     /// The stored rows of tombstones. Their ids move to the replica at start-up.
     tombstones: BTreeMap<TombstoneRow, Vec<Hash>>,
-    /// The period of the last sweep since the start.
+    /// The period in which the last sweep began, if there was one since start-up.
     swept: Option<u32>,
     /// Authors that the running sweep has yet to visit.
     due: Vec<AuthorId>,
@@ -78,7 +80,7 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    /// Takes its rows out of the stored state.
+    /// Removes the retention rows from `state` and decodes them.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         let (ages, tombstones) =
             (take_rows(state, AGE_PREFIX)?, take_rows(state, TOMBSTONE_PREFIX)?);
@@ -98,14 +100,14 @@ impl Retention {
         }
     }
 
-    /// The time of the node's own bank. Without one, the latest that any bank has announced.
+    /// Returns the time of the node's own bank or, if it has none, the latest time of any bank.
     fn bank_time(&self, replica: &Replica) -> u32 {
         let banks = replica.trust().network().definition().banks.iter().map(|bank| bank.number);
         let banks = banks.filter(|bank| self.bank.is_none_or(|own| own == *bank));
         banks.map(|bank| replica.bank_time(bank)).max().unwrap_or(0)
     }
 
-    /// Ends tombstones and begins a sweep, if a new item makes that due.
+    /// Expires tombstones and starts a sweep, if a new bulletin or checkpoint makes either due.
     pub(crate) fn note_new(&mut self, step: &mut Step<'_>, replica: &mut Replica, key: &Key) {
         if matches!(key, Key::Bulletin(_)) {
             self.expire_tombstones(step, replica);
@@ -146,7 +148,8 @@ impl Retention {
         !self.due.is_empty() || !self.evicting.is_empty()
     }
 
-    /// Visits the next page of the sweep: stamps new receipts and guests, and returns expired ones.
+    /// Sweeps the next batch of authors: timestamps new receipts and guests, and returns the
+    /// expired ones.
     pub(crate) fn sweep(
         &mut self,
         step: &mut Step<'_>,
@@ -154,7 +157,8 @@ impl Retention {
     ) -> Vec<(AuthorId, Expired)> {
         let Some(policy) = self.policy else { return Vec::new() };
         let bank_time = self.bank_time(replica);
-        // The newest bulletin may be days old, and the next one would end fresh stamps at once.
+        // Prefer local time: the newest bulletin may be days old, so the next one would expire new
+        // timestamps at once.
         let now = step.now().clamp(bank_time, bank_time.saturating_add(TOMBSTONE_KEPT_S));
         let page = take_page(&mut self.due).into_iter().map(|author| {
             let before = self.ages.remove(&author).unwrap_or_default();
@@ -173,7 +177,8 @@ impl Retention {
         page.collect()
     }
 
-    /// Refuses these receipts for some days, if this node belongs to a village.
+    /// Tombstones these receipts for some days so that they are not accepted again, if this node
+    /// belongs to a village.
     pub(crate) fn add_tombstones(
         &mut self,
         step: &mut Step<'_>,
@@ -223,7 +228,7 @@ impl Age {
     }
 }
 
-/// Removes one page of work from a list.
+/// Removes and returns the next batch of authors from a work list.
 pub(crate) fn take_page(authors: &mut Vec<AuthorId>) -> Vec<AuthorId> {
     authors.split_off(authors.len().saturating_sub(RETENTION_PAGE_AUTHORS))
 }

@@ -1,7 +1,7 @@
 //! Context of one engine call: its time, entropy, pending writes and outputs.
 //!
-//! At the end of the call the writes become one atomic persist. Outputs wait for it, or for the
-//! previous persist if nothing was written, so the engine never reveals state that is not durable.
+//! At the end of the call the writes become one atomic batch. Outputs wait for that batch, or for
+//! the previous one if nothing was written, so the engine never reveals state that is not durable.
 
 use crate::caps::Cap;
 use crate::error::LoadError;
@@ -15,20 +15,21 @@ use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Change, Key, Shelf};
 
-/// Writes about one subject: the number of their persist, and bytes, none when deleted.
+/// Pending writes for one bank or author: each key's batch number and bytes, or `None` for a
+/// deletion.
 type Writes = BTreeMap<Key, (u64, Option<Vec<u8>>)>;
 
-/// What the engine knows better than the store that its driver shows.
+/// The differences between the engine's view of the store and the driver's.
 #[derive(Debug, Default)]
 pub(crate) struct StoreOverlay {
-    /// Writes that have been given out and are not durable yet, by whom they are about.
+    /// Writes that were issued but are not durable yet, by bank or author.
     pending: BTreeMap<Subject, Writes>,
-    /// Entries that only the wallet keeps: stored, but no part of what the replica holds.
+    /// Stored entries that only the wallet retains, and that are hidden from the replica.
     aside: BTreeSet<Key>,
 }
 
 impl StoreOverlay {
-    /// Forgets the writes up to `number`: the shelf shows them now.
+    /// Drops the pending writes up to batch `number`, which the driver's store now contains.
     pub(crate) fn durable(&mut self, number: u64) {
         self.pending.retain(|_, writes| {
             writes.retain(|_, (at, _)| *at > number);
@@ -36,7 +37,7 @@ impl StoreOverlay {
         });
     }
 
-    /// Notes that only the wallet keeps an entry.
+    /// Marks an entry as retained only by the wallet.
     pub(crate) fn set_aside(&mut self, key: Key) {
         if matches!(key, Key::Entry(..)) {
             self.aside.insert(key);
@@ -53,8 +54,8 @@ impl StoreOverlay {
     }
 }
 
-/// The store as the engine sees it: the driver's shelf, less what only the wallet keeps, and with
-/// what the shelf may not show yet.
+/// The store as the engine sees it: the driver's item store with pending writes applied. Per-author
+/// listings omit wallet-only entries.
 pub(crate) struct View<'a> {
     pub(crate) network: NetworkId,
     pub(crate) shelf: &'a dyn Shelf,
@@ -89,7 +90,7 @@ impl Shelf for View<'_> {
     }
 }
 
-/// Takes the rows with that prefix out of the stored state.
+/// Removes the rows with `prefix` from `state` and decodes them.
 pub(crate) fn take_rows<K: Ord, V>(
     state: &mut Vec<(Vec<u8>, Vec<u8>)>,
     prefix: &[u8],
@@ -113,12 +114,12 @@ pub(crate) struct Step<'a> {
     last: u64,
     writes: Vec<Write>,
     outputs: Vec<Output>,
-    /// The limits that this call has reached.
+    /// The resource limits that this call has reached.
     pub(crate) caps: Vec<Cap>,
 }
 
 impl<'a> Step<'a> {
-    /// A call after the persist with number `last`.
+    /// Starts a call. `last` is the number of the last write batch issued.
     pub(crate) fn new(
         now_ms: u64,
         entropy: [u8; 32],
@@ -131,7 +132,7 @@ impl<'a> Step<'a> {
         Self { now_ms, entropy, draws: 0, network, shelf, stored, last, writes, outputs, caps }
     }
 
-    /// Unix seconds.
+    /// Returns the call's time, in Unix seconds.
     pub(crate) fn now(&self) -> u32 {
         u32::try_from(self.now_ms / 1000).unwrap_or(u32::MAX)
     }
@@ -140,7 +141,7 @@ impl<'a> Step<'a> {
         self.caps.push(cap);
     }
 
-    /// Fresh bytes, other ones at every call.
+    /// Derives 32 fresh random bytes from the call's entropy.
     pub(crate) fn draw(&mut self) -> [u8; 32] {
         self.draws += 1;
         let mut hasher = blake3::Hasher::new_derive_key("hundi v1 engine entropy");
@@ -153,14 +154,13 @@ impl<'a> Step<'a> {
         self.writes.push(Write::Item { key, bytes });
     }
 
-    /// Stores an item that the wallet needs and the replica does not hold.
+    /// Stores an item that the wallet needs but the replica does not hold.
     pub(crate) fn keep_item(&mut self, key: Key, bytes: Vec<u8>) {
         self.put_item(key, bytes);
         self.stored.set_aside(key);
     }
 
-    /// Whether this call or one whose persist is not durable yet has stored an item, and none has
-    /// deleted it since.
+    /// Returns whether the latest pending write for `key` stores an item instead of deleting it.
     pub(crate) fn has_put(&self, key: &Key) -> bool {
         matches!(self.stored.get(key), Some(Some(_)))
     }
@@ -179,12 +179,13 @@ impl<'a> Step<'a> {
 
     pub(crate) fn put_state<T: BorshSerialize>(&mut self, key: Vec<u8>, value: &T) {
         let bytes = codec::encode(value);
-        // Within one unit only the last word on a key counts.
+        // Only the last write to a key matters within one batch.
         self.writes.retain(|held| !matches!(held, Write::State { key: held, .. } if *held == key));
         self.writes.push(Write::State { key, bytes });
     }
 
-    /// Stores or deletes a row that is already encoded, once in a call.
+    /// Stores an already encoded row, or deletes it if `bytes` is `None`. Unlike `put_state`, it
+    /// does not deduplicate writes to one key.
     pub(crate) fn write_row(&mut self, key: Vec<u8>, bytes: Option<Vec<u8>>) {
         self.writes.push(match bytes {
             Some(bytes) => Write::State { key, bytes },
@@ -192,7 +193,7 @@ impl<'a> Step<'a> {
         });
     }
 
-    /// Whether anything is to be stored by now.
+    /// Returns whether this call has written anything so far.
     pub(crate) fn has_writes(&self) -> bool {
         !self.writes.is_empty()
     }
@@ -213,12 +214,13 @@ impl<'a> Step<'a> {
         self.outputs.push(Output::Event { after: 0, event });
     }
 
-    /// Says something else; its `after` is filled in at the end.
+    /// Queues an output. `finish` fills in its `after` field.
     pub(crate) fn say(&mut self, output: Output) {
         self.outputs.push(output);
     }
 
-    /// The outputs, the number of the last persist now, and what the store does not show yet.
+    /// Ends the call. Returns its outputs, the number of the last write batch, and the updated
+    /// overlay.
     pub(crate) fn finish(self) -> (Vec<Output>, u64, StoreOverlay) {
         let Self { writes, mut outputs, last, stored, .. } = self;
         let number = if writes.is_empty() { last } else { last + 1 };

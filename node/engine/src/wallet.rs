@@ -1,12 +1,14 @@
 //! Wallet component: one author's log, sent and received payments, and payment requests. An engine
-//! without keys has no wallet and acts only as a relay.
+//! without [`Keys`] has no wallet and acts only as a relay.
 //!
-//! `pay` and `sign` create payments, `receive` and `judge` decrypt and validate incoming ones, and
-//! `refund` returns them. `record` stores the history and `query` reads it. Acceptance rules are in
-//! [`hundi_ledger::verdict`].
+//! Operate the wallet with the commands in [`crate::ask`], and read it with
+//! [`crate::Engine::balance`] and [`crate::Engine::history`]. The rules for accepting a payment are
+//! in [`hundi_ledger::verdict`].
 //!
-//! The wallet reads the replica but mutates only itself. It queues effects on other components for
-//! the engine to execute.
+//! Internally, `pay` and `sign` create payments, `receive` and `validation` decrypt and check
+//! incoming ones, and `refund` returns them. `record` stores the history and `query` reads it. The
+//! wallet reads the replica but mutates only itself, and queues effects on other components for the
+//! engine to execute.
 
 mod answer;
 mod bring;
@@ -60,24 +62,26 @@ use names::Names;
 use parts::Sale;
 use record::{OpenRequest, Record};
 
-/// The secrets of one author. They enter once and appear in no input, output or stored state.
+/// A wallet's identity and secret keys. They are passed in once, at load time. The secrets never
+/// appear in inputs, outputs or stored state.
 #[derive(Debug)]
 pub struct Keys {
-    /// The author.
+    /// The device's identity: its home bank and the public key of `signing`.
     pub author: AuthorId,
-    /// Its signing key.
+    /// The key that signs entries, receipts and link authentication proofs.
     pub signing: SecretKey,
-    /// Its sealing key, the one that its grants name.
+    /// The key that encrypts and decrypts payment bodies. Its public key must be the one in the
+    /// author's grants.
     pub sealing: SealingSecret,
 }
 
-/// An entry that pays this device and waits for a verdict.
+/// An incoming payment that awaits this device's verdict.
 pub(crate) struct PendingPayment {
     entry: Verified<Entry>,
     plaintext: Plaintext,
     key: ContentKey,
     previous: Option<Verified<SignedHeader>>,
-    /// The link on which it was offered last.
+    /// The link on which the payment was last offered.
     link: Option<LinkId>,
 }
 
@@ -97,40 +101,41 @@ pub(crate) struct Wallet {
     network: NetworkId,
     keys: Keys,
     log: Log,
-    /// Everything signed here or paying this device, by entry.
+    /// The history of every entry that this device signed or received, by entry id.
     records: BTreeMap<Hash, Record>,
-    /// The refunds of a payment, whatever has become of them.
+    /// The ids of each payment's refunds, including failed ones.
     refunds: BTreeMap<Hash, BTreeSet<Hash>>,
-    /// This device's own log, by sequence number.
+    /// The ids of this device's own entries, by sequence number.
     own: BTreeMap<u32, Hash>,
-    /// Records that the bank may still decide.
+    /// Entries that must still be delivered to the bank or the payee. See `Record::is_open`.
     open: BTreeSet<Hash>,
-    /// Records that the bank has decided, and whose entries are kept all the same.
+    /// Decided entries that are retained until their claim period ends.
     kept: BTreeSet<Hash>,
-    /// Of those, what the bank has lost by a newer checkpoint, and gets once more.
+    /// The `kept` entries that a newer checkpoint shows the bank to have lost, and that must be
+    /// resubmitted.
     lost: BTreeSet<Hash>,
-    /// Own records without a final verdict of their payee, by sequence number.
+    /// Outgoing payments without a final verdict from their payee, by sequence number.
     unanswered: BTreeMap<u32, Hash>,
-    /// Records that bank time has outrun without an outcome.
+    /// Entries whose claim period expired without a known outcome.
     lapsed: BTreeSet<Hash>,
     requests: BTreeMap<RequestId, OpenRequest>,
-    /// Entries that are parts of a larger payment, and the same by payment.
+    /// The multi-part payment that each entry belongs to. `sales` is the reverse index.
     parts: BTreeMap<Hash, Sale>,
     sales: BTreeMap<Sale, BTreeSet<Hash>>,
     waiting: BTreeMap<Hash, PendingPayment>,
-    /// When all of that was judged last.
+    /// When the timer last revalidated the `waiting` payments, in Unix milliseconds.
     judged_ms: u64,
-    /// Receipts of open records: they stay in the store whatever the replica forgets.
+    /// Receipts of open entries, which stay in the store even if the replica drops them.
     receipts: BTreeSet<Hash>,
-    /// Receipts of records that the bank has decided: nothing of them is taken again.
+    /// Receipts of entries that are no longer open. These are ignored if they arrive again.
     receipts_done: BTreeSet<Hash>,
-    /// The last checkpoints that came on links, held or older.
+    /// The checkpoints most recently received on links, including superseded ones.
     told: VecDeque<Signed<Checkpoint>>,
     names: Names,
     shared: SharedSecrets,
-    /// Content keys of open payments of our own, to read receipts with.
+    /// Content keys of open outgoing payments, needed to decrypt their receipts.
     content: BTreeMap<Hash, ContentKey>,
-    /// What it wants of the others, until the engine has run them.
+    /// Effects queued for the engine to execute.
     errands: Vec<WalletEffect>,
 }
 
@@ -164,17 +169,17 @@ impl Wallet {
         }
     }
 
-    /// Whose device this is.
     pub(crate) fn author(&self) -> AuthorId {
         self.keys.author
     }
 
-    /// Whether its key has stopped signing for good.
+    /// Returns whether the wallet has permanently stopped signing.
     pub(crate) fn is_stopped(&self) -> bool {
         self.log.is_stopped()
     }
 
-    /// Proves to the peer of a link that this device holds its key; not once that has stopped.
+    /// Signs the proof that authenticates this device on a link. Returns `None` if the wallet has
+    /// stopped signing.
     pub(crate) fn prove(&self, handshake_hash: &[u8; 32], initiator: bool) -> Option<KeyProof> {
         if self.is_stopped() {
             return None;
@@ -184,22 +189,22 @@ impl Wallet {
         Some(KeyProof { author: *author, signature })
     }
 
-    /// What is to be done now, in this order, for what was asked of the wallet.
+    /// Drains the queued effects, in execution order.
     pub(crate) fn take_errands(&mut self) -> Vec<WalletEffect> {
         core::mem::take(&mut self.errands)
     }
 
-    /// The records that the bank may still decide.
+    /// Returns the records that must still be delivered to the bank or the payee.
     fn open_records(&self) -> impl Iterator<Item = &Record> {
         self.open.iter().filter_map(|id| self.records.get(id))
     }
 
-    /// This device's own log, newest first.
+    /// Returns the records of this device's own entries, newest first.
     fn own_records(&self) -> impl Iterator<Item = &Record> {
         self.own.values().rev().filter_map(|id| self.records.get(id))
     }
 
-    /// Whether an item stays in the store whatever the replica forgets.
+    /// Returns whether an item must stay in the store even if the replica drops it.
     pub(crate) fn keeps(&self, key: &Key) -> bool {
         match key {
             Key::Entry(_, id) => self.records.get(id).is_some_and(Record::is_kept),
@@ -208,19 +213,19 @@ impl Wallet {
         }
     }
 
-    /// The refunds of a payment that stand.
+    /// Returns a payment's refunds, excluding failed ones.
     fn refunds_of(&self, payment: &Hash) -> impl Iterator<Item = &Record> {
         let refunds = self.refunds.get(payment).into_iter().flatten();
         refunds.filter_map(|id| self.records.get(id)).filter(|refund| refund.returns())
     }
 
-    /// What the refunds of a payment return, one of them not counted.
+    /// Returns the total refunded of a payment, not counting `refund`.
     fn returned_besides(&self, payment: &Hash, refund: Option<&Hash>) -> Amount {
         let others = self.refunds_of(payment).filter(|it| Some(&it.id) != refund);
         parts::sum(others.map(|it| it.sum))
     }
 
-    /// Takes a record into the indices, new or changed.
+    /// Inserts or replaces a record, and updates all indices.
     fn index(&mut self, record: Record) {
         record.party.iter().for_each(|party| self.names.add_party(party.author));
         if let Purpose::Refund { original } = record.purpose {

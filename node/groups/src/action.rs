@@ -12,10 +12,10 @@ use crate::view::{people, position};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// The maximum length of a payment request's text.
+/// Maximum length of a payment request code, in characters.
 const CODE_MAX: usize = 2_000;
 
-/// Minor units, by member.
+/// Amounts in minor units, keyed by member id.
 type Amounts = BTreeMap<String, u64>;
 
 #[derive(Debug, Deserialize)]
@@ -42,7 +42,7 @@ pub(crate) enum Action {
         minor: u64,
         bill: Option<String>,
     },
-    /// Reports a wallet payment. Idempotent; only the payer's report revises an earlier one.
+    /// Reports a wallet payment. Idempotent: only the payer's report can revise an earlier one.
     Wallet {
         id: String,
         from: String,
@@ -54,23 +54,23 @@ pub(crate) enum Action {
     Cancel(String),
     /// Confirms that a cash record is not a duplicate.
     Confirm(String),
-    /// Reports the bank's state of a bill. Idempotent.
+    /// Records the bank's escrow state for a bill that is being collected. Idempotent.
     Hold {
         bill: String,
         hold: Collection,
     },
-    /// Reminds a member to pay this one.
+    /// Reminds the given member to pay this phone's member.
     Remind(String),
-    /// Publishes this member's standing payment request.
+    /// Publishes this member's reusable payment request.
     Code(String),
-    /// Reverts an event.
+    /// Reverts the change log event with this id.
     Undo(String),
     /// Erases the bills and history of a settled group.
     Clear,
 }
 
 impl Group {
-    /// Applies an action. Settling works even in a full group, and after leaving.
+    /// Applies an action. Payments can be recorded even in a full group, and after leaving.
     pub(crate) fn act(&mut self, action: Action) -> Result<(), Refusal> {
         let me = hex(&self.me());
         let row = match action {
@@ -164,7 +164,7 @@ impl Group {
         self.commit(Kind::Edit, bill, (written.collect(), erased))
     }
 
-    /// Validates a new cash record.
+    /// Validates and builds a new cash settlement record.
     fn draft(
         &self,
         from: String,
@@ -237,7 +237,7 @@ impl Group {
         {
             return Err(Refusal::Missing);
         }
-        // Bills that are still owed to a shop stay, with the cash paid for them.
+        // Keep the bills that are still owed to a shop, and the cash paid towards them.
         let settled = summary.bills.iter().filter(|it| {
             !it.payers.is_empty()
                 || it.hold.as_ref().is_some_and(|it| it.state == collection::State::Paid)

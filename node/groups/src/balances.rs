@@ -15,12 +15,12 @@ use hundi_ledger::money::Amount;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// A group's finances, as this phone sees them.
+/// A group's balances, suggested transfers, bills and payments, computed from this replica.
 #[derive(Debug, Serialize)]
 pub(crate) struct Summary {
-    /// One for each person, in joining order.
+    /// One account per person, in joining order.
     pub(crate) accounts: Vec<Account>,
-    /// The payments that settle everything that the bank is not collecting.
+    /// The transfers that would settle all debts that the bank is not already collecting.
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) bills: Vec<Expense>,
     pub(crate) payments: Vec<Payment>,
@@ -35,7 +35,7 @@ pub(crate) struct Account {
     ids: Vec<String>,
     /// Positive if the person is owed money.
     pub(crate) balance: i64,
-    /// A standing payment request, for paying the person offline.
+    /// The person's reusable payment request, for paying them offline.
     code: String,
     /// Whether the person's wallet shows balances and reminders.
     has_balances: bool,
@@ -61,11 +61,12 @@ pub(crate) struct Expense {
     due: BTreeMap<String, u64>,
     pub(crate) hold: Option<Collection>,
     is_disputed: bool,
-    /// Whether later payments cover part of it, so that collecting it would charge someone twice.
+    /// Whether later payments cover part of the bill, so that collecting it would charge someone
+    /// twice.
     is_settling: bool,
-    /// Whether it is money that came back: its one participant received it for the payers.
+    /// Whether the bill is a refund, which its one participant received on behalf of its payers.
     pub(crate) is_refund: bool,
-    /// The members who may still be included.
+    /// Members who joined after the bill, and may still be added to it.
     pub(crate) late_joiners: Vec<String>,
 }
 
@@ -76,7 +77,7 @@ pub(crate) struct StatementLine {
     pub(crate) net: i64,
 }
 
-/// Balances, indexed like the group's people.
+/// Balances in minor units, in the same order as the group's people.
 #[derive(Clone, Debug)]
 pub(crate) struct Balances(pub(crate) Vec<i64>);
 
@@ -89,7 +90,7 @@ impl Balances {
         self.0[person] = self.0[person].saturating_add(minor);
     }
 
-    /// Books a payment, unless its payer or payee is outside the group.
+    /// Applies a payment, unless a party is not in the group or the amount is out of range.
     pub(crate) fn pay(&mut self, parties: [Option<usize>; 2], minor: u64) {
         if let ([Some(from), Some(to)], Ok(_)) = (parties, Amount::new(minor)) {
             self.add(from, signed(minor));
@@ -97,8 +98,9 @@ impl Balances {
         }
     }
 
-    /// Matches debtors with creditors in joining order. That takes fewer payments than there are
-    /// people and, unlike matching by size, making one payment never changes the others.
+    /// Computes the transfers that settle all balances, matching debtors with creditors in joining
+    /// order. This needs fewer transfers than there are people and, unlike matching by size, making
+    /// one transfer never changes the others.
     fn simplify(mut self) -> Vec<(usize, usize, u64)> {
         let mut transfers = Vec::new();
         while let Some(from) = self.0.iter().position(|it| *it < 0)
@@ -120,7 +122,7 @@ fn signed(minor: u64) -> i64 {
 struct Books<'a> {
     people: &'a [Person],
     balances: Balances,
-    /// The change in balances if all open collections succeed.
+    /// The change in balances if all the bank's open bill collections succeed.
     collecting: Balances,
 }
 
@@ -159,8 +161,8 @@ impl Books<'_> {
             if rest > 0 {
                 due.insert(part.member.clone(), rest);
             }
-            // Until the bank's answer is known, the share may have been paid. An older wallet's
-            // collection is presumed paid, so that an upgrade does not bring back old debts.
+            // Until the bank's result is known, the share may have been paid. Presume that an older
+            // wallet's collection succeeded, so that an upgrade does not revive old debts.
             if bill.heading.is_asked && hold.is_none() {
                 let target = if is_legacy { &mut self.balances } else { &mut self.collecting };
                 target.pay([Some(index), payee], rest);
@@ -189,7 +191,7 @@ impl Books<'_> {
 
 impl Expense {
     fn overlaps(&self, payments: &[Payment], people: &[Person], open: &Balances) -> bool {
-        // A bill's ID starts with its stamp.
+        // A bill's id starts with its logical timestamp in hex, so the strings are comparable.
         let is_later = |it: &Payment| {
             it.counts
                 && it.record.bill.is_none()
@@ -255,7 +257,7 @@ impl Group {
 }
 
 impl Summary {
-    /// Whether a person appears in any bill or payment.
+    /// Returns whether a person appears in any bill or payment.
     pub(crate) fn involves(&self, person: &Person) -> bool {
         let id = &person.member.id;
         self.bills.iter().any(|it| it.net.contains_key(id) || it.due.contains_key(id))

@@ -5,7 +5,7 @@ use crate::document::Document;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// Within one attempt, the later variant wins.
+/// The state of one attempt to collect a bill. When reports conflict, the later variant wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
@@ -18,7 +18,7 @@ pub(crate) enum State {
     Paid,
 }
 
-/// The fields of the customer API's hold that are the same for every party.
+/// The fields of the customer API's escrow hold that are the same for every party.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Collection {
     attempt: u8,
@@ -45,7 +45,8 @@ impl Collection {
         matches!(self.state, State::Open | State::Paid)
     }
 
-    /// Each state has its own key, so concurrent reports never conflict.
+    /// Returns the document key and value for this report. Each attempt and state has its own key,
+    /// so concurrent reports never conflict.
     pub(crate) fn row(&self, bill: &str) -> (String, String) {
         (format!("b/{bill}/hold/{}-{:?}", self.attempt, self.state), json!(self).to_string())
     }

@@ -19,18 +19,19 @@ use hundi_ledger::codec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
 
-/// Changes of one history.
+/// Maximum number of Automerge changes before the history is compacted into a snapshot.
 const CHANGES_MAX: u64 = 32;
-/// Under this stands what a history began with; and its bytes at most, unpacked.
+/// Automerge key of the compressed snapshot from which the history starts.
 const BASE: &str = "";
+/// Maximum size of a decompressed snapshot, in bytes.
 const UNPACKED_BYTES_MAX: usize = 4 << 20;
-/// Under this stands each member's last edit.
+/// Key prefix of the version vector, which records each member's latest edit.
 const SEEN: &str = "seen/";
 
-/// A text, and the edit that wrote it. Of several the greatest counts.
+/// A value with the timestamp and author of its edit. Among concurrent values, the greatest wins.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub(crate) struct VersionedText {
-    /// One more than that of any edit which its writer had seen.
+    /// Lamport timestamp: one more than that of any edit that the writer had seen.
     pub(crate) stamp: u32,
     pub(crate) by: MemberId,
     pub(crate) text: String,
@@ -38,15 +39,15 @@ pub(crate) struct VersionedText {
 
 type Texts = BTreeMap<String, BTreeSet<VersionedText>>;
 
-/// A document as it is stored and sealed.
+/// A serialised document, as it is stored and encrypted.
 #[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(crate) struct SavedDocument {
-    /// Follows from what the history began with.
+    /// Identifies the Automerge history: a hash of its initial snapshot.
     history: [u8; 16],
     bytes: Vec<u8>,
 }
 
-/// See the module.
+/// A replicated map from string keys to their concurrent text values.
 #[derive(Clone, Debug)]
 pub(crate) struct Document {
     automerge: Automerge,
@@ -55,7 +56,7 @@ pub(crate) struct Document {
 }
 
 impl Document {
-    /// Reads one. No bytes are an empty one.
+    /// Loads a serialised document. Empty bytes give an empty document.
     pub(crate) fn load(saved: SavedDocument) -> Result<Self, Refusal> {
         let automerge = Automerge::load(&saved.bytes)?;
         let mut texts = match automerge.get(ROOT, BASE)? {
@@ -66,7 +67,7 @@ impl Document {
         Ok(Self { automerge, saved, texts })
     }
 
-    /// Begins a history. Whoever begins with the same texts has the same one.
+    /// Starts a new history from a snapshot. Equal contents always yield the same history.
     fn begin(texts: Texts) -> Result<Self, Refusal> {
         let base = pack(&texts)?;
         let hash = blake3::derive_key("hundi 2026 history of a group", &base);
@@ -80,7 +81,8 @@ impl Document {
         })
     }
 
-    /// Whether it has half of what a parcel takes, packed or unpacked: what others add meanwhile still fits.
+    /// Returns whether the document exceeds half of its compressed or uncompressed size limit. The
+    /// other half is headroom for concurrent edits.
     pub(crate) fn is_full(&self) -> bool {
         self.saved.bytes.len() > PARCEL_BYTES_MAX / 2
             || borsh::object_length(&self.texts).is_ok_and(|it| it > UNPACKED_BYTES_MAX / 2)
@@ -90,12 +92,12 @@ impl Document {
         &self.saved
     }
 
-    /// What counts under a name; nothing is an empty text.
+    /// Returns the winning value of a key, or an empty string if there is none.
     pub(crate) fn text(&self, name: &str) -> &str {
         self.texts.get(name).and_then(BTreeSet::last).map_or("", |it| &it.text)
     }
 
-    /// The concurrent values of a key; the last one wins.
+    /// Returns the concurrent values of a key. The last one wins.
     pub(crate) fn versions<'a>(
         &'a self,
         name: &str,
@@ -103,7 +105,8 @@ impl Document {
         self.texts.get(name).into_iter().flatten()
     }
 
-    /// All that stands under names which begin so, by the rest of the name.
+    /// Returns the values of all keys that start with `prefix`, with the prefix removed from each
+    /// key.
     pub(crate) fn under<'a>(
         &'a self,
         begin: &str,
@@ -116,12 +119,13 @@ impl Document {
         self.under(SEEN).filter_map(|(_, it)| it.last()).map(|it| (it.by, it.stamp)).collect()
     }
 
-    /// That of the next edit.
+    /// Returns the Lamport timestamp of the next edit.
     pub(crate) fn stamp(&self) -> u32 {
         self.seen().into_values().max().unwrap_or(0).saturating_add(1)
     }
 
-    /// One edit. What stands under a name that begins with one of `erased` is gone, from the history too.
+    /// Applies one edit. Keys that start with a prefix in `erased` are also purged from the
+    /// history.
     pub(crate) fn write(
         &mut self,
         by: MemberId,
@@ -147,7 +151,7 @@ impl Document {
         Ok(())
     }
 
-    /// Takes in what another member has.
+    /// Merges another member's copy of the document into this one.
     pub(crate) fn merge(&mut self, mut other: Self) -> Result<(), Refusal> {
         let (ours, theirs) = (self.seen(), other.seen());
         if covers(&ours, &theirs) {
@@ -194,7 +198,7 @@ fn put<'a>(
     Ok(())
 }
 
-/// Puts what was written since the history began in the place of what it began with.
+/// Overlays `texts` with the values written since the history's snapshot.
 fn read(automerge: &Automerge, texts: &mut Texts) -> Result<(), Refusal> {
     for name in automerge.keys(ROOT).filter(|name| name != BASE) {
         let at_once = automerge.get_all(ROOT, &name)?;
@@ -255,7 +259,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(43), failure_persistence: None, ..ProptestConfig::default() })]
 
-        /// The oracle keeps every edit, and which edits each one has replaced.
+        /// Compares with a reference model that records every edit and the edits that it had seen.
         #[test]
         fn exactly_the_texts_stay_that_nobody_has_seen_and_replaced(
             steps in prop::collection::vec((0..3_usize, 0..3_usize, 0..8_u8), 1..70),

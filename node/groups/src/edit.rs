@@ -8,70 +8,71 @@ use crate::split::Split;
 use hundi_ledger::money::Amount;
 use serde::{Deserialize, Serialize};
 
-/// Letters of a name, and of a note.
+/// Maximum length of a name or title, in characters.
 pub(crate) const NAME_MAX: usize = 80;
 const NOTE_MAX: usize = 500;
-/// Shares of one member.
+/// Maximum weight (number of shares) of one member in a bill.
 pub(crate) const WEIGHT_MAX: u64 = 1_000;
 
-/// One change.
+/// A change to a group, applied with [`Group::edit`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Edit {
-    /// Calls the group so.
+    /// Renames the group.
     Name(String),
-    /// Makes an invitation, after somebody has left.
+    /// Creates a new invitation. A member's departure revokes the previous one.
     Invite,
     /// Removes a member, possibly this one. Their shares and debts remain.
     Remove(String),
     /// Adds a bill that this member paid, shared by the present members.
     Add {
-        /// What for.
+        /// The bill's description.
         title: String,
-        /// How much.
+        /// The total, in minor units.
         minor: u64,
-        /// When, Unix seconds.
+        /// The bill's date, in Unix seconds.
         at: u64,
     },
-    /// Changes the bill with that id.
+    /// Applies a change to the bill with the given id.
     Bill(String, Change),
 }
 
-/// One change to a bill.
+/// A change to one bill. Amounts are in minor units.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// What it is for.
+    /// Sets the title.
     Title(String),
-    /// More words.
+    /// Sets the note, or removes it if the text is blank.
     Note(String),
-    /// How much. With nothing, it is what its items add up to.
+    /// Sets the total. With 0, the total is the sum of the items.
     Sum(u64),
-    /// That member gets the money.
+    /// Makes the member with this id the bill's payee.
     ToMember(String),
-    /// A shop does.
+    /// Makes a shop the bill's payee.
     ToShop(Person),
-    /// How it is split.
+    /// Sets the method by which the bill is split.
     Split(Split),
-    /// A member's shares; 0 if it takes no part.
+    /// Sets a member's number of shares, by member id. 0 excludes the member.
     Weight(String, u64),
-    /// Adds an item with a name and a price.
+    /// Adds a line item with a name and a price.
     Item(String, u64),
-    /// An item's price.
+    /// Sets the price of the line item with this id.
     Price(String, u64),
-    /// Whether of an item a member had some.
+    /// Sets whether a member shares a line item: item id, member id, and the new value.
     Had(String, String, bool),
-    /// Erases an item.
+    /// Removes the line item with this id.
     RemoveItem(String),
-    /// Of what several have written under one name, this text holds.
+    /// Resolves conflicting edits of a field: the field's key, and the value to keep.
     Agree(String, String),
-    /// The bank is asked to collect it.
+    /// Marks the bill as submitted to the bank for collection, and fixes its participants.
     Ask,
-    /// Erases the bill.
+    /// Deletes the bill.
     Remove,
 }
 
-/// A text on one line, without what nobody sees.
+/// Normalises text to one line, replacing control and text-direction characters with spaces. Fails
+/// if the result is empty or longer than `letters_max` characters.
 pub(crate) fn line(text: &str, letters_max: usize) -> Result<String, Refusal> {
     let turns = |it: char| matches!(it, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     let words = text.split(|it: char| it.is_whitespace() || it.is_control() || turns(it));
@@ -87,14 +88,15 @@ pub(crate) fn sum(minor: u64) -> Result<String, Refusal> {
     Amount::new(minor).map(|_| minor.to_string()).map_err(|_| Refusal::Large)
 }
 
-/// What an edit writes, and under what it erases.
+/// The key-value pairs that an edit writes, and the key prefixes that it erases.
 pub(crate) type EditEffects = (Vec<(String, String)>, Vec<String>);
 
 impl Group {
-    /// Changes the group.
+    /// Applies an edit to the group. `entropy` must be fresh random bytes.
     ///
     /// # Errors
-    /// See [`Refusal`]; nothing is changed then.
+    /// Returns a [`Refusal`], leaving the group unchanged, if this phone is not a member, the edit
+    /// is invalid, or the group is full.
     pub fn edit(&mut self, edit: Edit, entropy: &[u8; 32]) -> Result<(), Refusal> {
         let (me, members) = (self.me(), self.document.members());
         if members.iter().all(|it| it.id != me || it.is_gone) {
@@ -147,12 +149,12 @@ impl Group {
         self.commit(kind, &subject, effects)
     }
 
-    /// A full group accepts only edits that erase something.
+    /// Checks the size limit: a full group accepts only edits that erase something.
     pub(crate) fn check_room(&self, (_, erased): &EditEffects) -> Result<(), Refusal> {
         if erased.is_empty() && self.document.is_full() { Err(Refusal::Full) } else { Ok(()) }
     }
 
-    /// Ids sort as their things were added.
+    /// Returns a new id for a bill, item, payment or event. Ids sort in creation order.
     pub(crate) fn fresh_id(&self) -> String {
         format!("{:08x}{}", self.document.stamp(), hex(&self.me()[..4]))
     }

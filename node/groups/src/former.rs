@@ -1,8 +1,8 @@
 //! Debts of former members, who can neither read nor write the group's document.
 //!
-//! Members send each of them a statement of their own debts, and both sides exchange the
-//! settlements that involve them. These messages use a second group ID on the same boards, which
-//! older wallets never query.
+//! Members send each former member a statement of that person's debts, and both sides exchange the
+//! settlements that involve them. These messages use a second group ID on the same relays (boards),
+//! which older wallets never query.
 
 use crate::balances::{Balances, StatementLine, Summary};
 use crate::group::{Group, Refusal, SyncOutcome};
@@ -17,28 +17,28 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// The number of bills listed in a statement. Its balance covers all of them.
+/// Maximum number of bills listed in a statement. Its balance still covers all bills.
 const LINES_MAX: usize = 50;
-/// Bounds the size of each row that a former member can add to the document.
+/// Maximum size of a row that a former member can add to the document, in bytes.
 const ROW_BYTES_MAX: usize = 1_024;
-/// Bounds the number of those rows per message.
+/// Maximum number of rows accepted from a former member in one message.
 const ROWS_MAX: usize = 100;
 
-/// The number of each sender's last parcel read.
+/// The number of the last encrypted update (parcel) read from each sender.
 pub(crate) type Cursor = BTreeMap<String, u64>;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Statement {
-    /// Grows with every edit of the group.
+    /// A counter that increases with every edit of the group.
     version: u32,
-    /// Balances that, with the former member's settlements, yield their simplified debts.
+    /// Opening balances which, with the former member's settlements, yield their simplified debts.
     pub(crate) opening: BTreeMap<String, i64>,
     pub(crate) lines: Vec<StatementLine>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Message {
-    /// Absent in a former member's message.
+    /// The debt statement, or `None` in a message from a former member.
     statement: Option<Statement>,
     settlements: Vec<Settlement>,
     /// Document rows: the settlements' events, reminders and counterparties.
@@ -50,7 +50,8 @@ impl Group {
         serde_json::from_str(self.document.text(&format!("statement/{}", hex(&self.me())))).ok()
     }
 
-    /// Returns the row that keeps a leaver's name, if a bill or payment needs it.
+    /// Returns the row that preserves a departing member's name, if a bill or payment refers to
+    /// them.
     pub(crate) fn retain_name(&self, id: &str, name: &str) -> Option<(String, String)> {
         let person = people(&self.document).into_iter().find(|it| it.has_id(id))?;
         self.summary().involves(&person).then(|| (format!("m/{id}/was"), name.to_owned()))
@@ -209,8 +210,8 @@ impl Group {
         }
     }
 
-    /// A former member may record their own payments, remind debtors and renew their code. They
-    /// cannot reinstate a cancelled record.
+    /// Returns the rows to accept from a former member, who may record their own payments, remind
+    /// debtors and update their payment code, but not reinstate a cancelled record.
     fn rows_of_former(&self, id: &str, mut message: Message) -> Option<Vec<(String, String)>> {
         let (document, people) = (&self.document, people(&self.document));
         let former = &people[position(&people, id)?];

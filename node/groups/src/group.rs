@@ -17,39 +17,39 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use thiserror::Error;
 
-/// People in one group at once.
+/// Maximum number of current members in a group.
 pub(crate) const MEMBERS_MAX: usize = 50;
-/// The first byte of a stored group, and of an invitation.
+/// Format version: the first byte of a stored group and of an invitation.
 const VERSION: u8 = 1;
-/// What stands before an invitation in a link.
+/// Prefix of an invitation in a link's URL fragment.
 const MARK: &str = "group=";
 
-/// Why something is not done. Pages have words for each.
+/// The reason why a group operation failed. The wallet page has a message for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Refusal {
-    /// A name is missing.
+    /// A required name, amount or list is empty.
     #[error("enter a name")]
     Empty,
-    /// A text is too long.
+    /// A text exceeds its maximum length.
     #[error("this text is too long: make it shorter")]
     Long,
-    /// A sum or a number of shares is too large.
+    /// An amount or a number of shares is too large.
     #[error("this number is too large")]
     Large,
-    /// The group has reached its size.
+    /// The group has reached its limit on size or members.
     #[error("the group is full: remove old bills first")]
     Full,
-    /// What is edited is not there.
+    /// The bill, member or other target does not exist, or does not allow the operation.
     #[error("this has been removed")]
     Missing,
-    /// This phone is no member.
+    /// This phone is not a member of the group.
     #[error("you are not in this group: ask a member for an invitation")]
     Outside,
-    /// A text is no invitation.
+    /// The text does not contain a valid invitation.
     #[error("this invitation is incomplete: ask for it again")]
     Invitation,
-    /// Bytes are not what they should be.
+    /// Stored or received data could not be decoded.
     #[error("this cannot be read: reload the page")]
     Unreadable,
 }
@@ -60,12 +60,12 @@ impl From<AutomergeError> for Refusal {
     }
 }
 
-/// What a member says of itself.
+/// The name and device of a member or shop.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Person {
-    /// What the others call it.
+    /// The display name.
     pub name: String,
-    /// Its device: the bank finds its account by that.
+    /// The device's author id, by which the bank finds the account.
     pub device: String,
 }
 
@@ -75,22 +75,22 @@ impl Person {
     }
 }
 
-/// Lets in whoever has it, until somebody leaves the group.
+/// An invitation to a group. Anyone who has it can join, until a member's departure revokes it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Invitation {
     version: u8,
-    /// To which group.
+    /// The group's id.
     pub group: GroupId,
     door: InvitationSecret,
-    /// What that is called.
+    /// The group's name.
     pub name: String,
 }
 
 impl Invitation {
-    /// Finds one in a link, or in a message around it.
+    /// Finds and decodes an invitation in a link, or in a message that contains one.
     ///
     /// # Errors
-    /// When there is none.
+    /// Returns [`Refusal::Invitation`] if the text contains no valid invitation.
     pub fn find(text: &str) -> Result<Self, Refusal> {
         let is_inside = |it: char| it.is_ascii_alphanumeric() || "-_".contains(it);
         let read = || {
@@ -102,37 +102,39 @@ impl Invitation {
         read().filter(|it| it.version == VERSION).ok_or(Refusal::Invitation)
     }
 
-    /// As it stands behind the `#` of a link.
+    /// Encodes the invitation as a URL fragment, without the `#`.
     pub fn fragment(&self) -> String {
         format!("{MARK}{}", BASE64URL_NOPAD.encode(&codec::encode(self)))
     }
 }
 
-/// What a member's parcel has shown, though it did not open.
+/// A sync problem, detected from an update that this phone could not decrypt or apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Trouble {
-    /// The others go on without this phone.
+    /// The other members no longer encrypt their updates for this phone.
     ShutOut,
-    /// This page is too old for them.
+    /// The update needs a newer version of the wallet.
     Newer,
-    /// There is no room for one more.
+    /// The group has no room for another member.
     Crowded,
 }
 
-/// What is stored besides the document.
+/// This phone's private state, which is stored alongside the shared document.
 #[derive(Clone, Debug, BorshSerialize, BorshDeserialize)]
 pub(crate) struct LocalState {
     version: u8,
     pub(crate) id: GroupId,
     seed: [u8; 32],
-    /// Until the first parcel opens.
+    /// A pending join, kept until the first update from the group is decrypted.
     pub(crate) waiting: Option<(Invitation, Person)>,
     skips: BTreeMap<MemberId, u64>,
     pub(crate) trouble: Option<Trouble>,
 }
 
-/// See the module.
+/// One phone's replica of a bill-splitting group, with its member's keys.
+///
+/// To sync, send [`Group::ask`] to a relay and pass the response to [`Group::hear`].
 #[derive(Debug)]
 pub struct Group {
     pub(crate) kept: LocalState,
@@ -142,20 +144,20 @@ pub struct Group {
     pub(crate) now: u32,
 }
 
-/// What follows from a board's answer.
+/// The next steps after a relay's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct SyncOutcome {
-    /// The group has changed: it is stored, and the board is asked again.
+    /// The response contained an update. Save the group, then query the relay again.
     pub is_more: bool,
-    /// The next question brings a parcel.
+    /// The next request should upload this phone's copy of the document.
     pub brings: bool,
 }
 
 impl Group {
-    /// A new group of one.
+    /// Creates a group whose only member is `founder`. `entropy` must be fresh random bytes.
     ///
     /// # Errors
-    /// When the name will not do.
+    /// Returns a [`Refusal`] if a name or the device id is empty or too long.
     pub fn begin(name: &str, founder: Person, entropy: &[u8; 32]) -> Result<Self, Refusal> {
         let drawn = blake3::derive_key("hundi 2026 new group", entropy);
         let [id, door] = [0, 16].map(|from| std::array::from_fn(|at| drawn[from + at]));
@@ -166,10 +168,11 @@ impl Group {
         Ok(group)
     }
 
-    /// A group that this phone joins as soon as a board has a parcel of it.
+    /// Creates a replica that joins the group once a relay supplies its document. `entropy` must be
+    /// fresh random bytes.
     ///
     /// # Errors
-    /// When the name will not do.
+    /// Returns a [`Refusal`] if the member's name or device id is empty or too long.
     pub fn join(invitation: Invitation, me: Person, entropy: &[u8; 32]) -> Result<Self, Refusal> {
         let mut group = Self::empty(invitation.group, entropy)?;
         group.kept.waiting = Some((invitation, me.checked()?));
@@ -186,33 +189,35 @@ impl Group {
         Ok(Self { keys: Keys::new(&kept.seed), document: Document::load(saved)?, kept, now: 0 })
     }
 
-    /// Reads what [`Group::save`] gave.
+    /// Restores a group from the output of [`Group::save`].
     ///
     /// # Errors
-    /// When it is damaged, or of a later release.
+    /// Returns [`Refusal::Unreadable`] if the data is corrupt or from a newer release.
     pub fn open(bytes: &[u8]) -> Result<Self, Refusal> {
         let read = borsh::from_slice::<(LocalState, SavedDocument)>(bytes).ok();
         let (kept, saved) = read.filter(|it| it.0.version == VERSION).ok_or(Refusal::Unreadable)?;
         Self::of(kept, saved)
     }
 
-    /// All of it, with its secrets. It is stored after each change, before a parcel leaves.
+    /// Serialises the group, including its secrets. Persist the result after each change, before
+    /// uploading an update.
     pub fn save(&self) -> Vec<u8> {
         codec::encode(&(&self.kept, self.document.saved()))
     }
 
-    /// This phone's member.
+    /// Returns this phone's member id.
     pub fn me(&self) -> MemberId {
         self.keys.sender.id()
     }
 
-    /// What lets somebody in now, if anything does.
+    /// Returns the current invitation, or `None` if there is no valid one.
     pub fn invitation(&self) -> Option<Invitation> {
         let (door, name) = (*self.document.doors().first()?, self.document.text("name").to_owned());
         Some(Invitation { version: VERSION, group: self.kept.id, door, name })
     }
 
-    /// What it says at a board. With entropy it brings its parcel.
+    /// Builds a sync request for a relay. If `brings` supplies fresh random bytes, the request
+    /// uploads an encrypted copy of the document (a parcel).
     pub fn ask(&self, brings: Option<&[u8; 32]>) -> Question {
         let members = self.document.members();
         let has = Label {
@@ -234,7 +239,8 @@ impl Group {
         Question { has, skips, parcel }
     }
 
-    /// Takes a board's answer. A parcel that is of no use is not asked for again until the group has changed.
+    /// Processes a relay's response, merging the update in it, if any. An unusable update is not
+    /// requested again until another has been merged.
     pub fn hear(&mut self, answer: &Answer) -> SyncOutcome {
         let brings = answer.wants && self.kept.waiting.is_none();
         let is_ours = |it: &&Parcel| it.label.group == self.kept.id && it.is_sound();
@@ -259,7 +265,7 @@ impl Group {
         self.document.doors().iter().chain(&brought).map(Reader::invited).collect()
     }
 
-    /// A member is believed, and so is a stranger who knows an invitation.
+    /// Decrypts and merges an update from a current member, or from anyone with a valid invitation.
     fn take(&mut self, parcel: &Parcel) -> Result<(), Option<Trouble>> {
         let (label, members) = (&parcel.label, self.document.members());
         let known = members.iter().find(|it| it.id == label.sender.id());

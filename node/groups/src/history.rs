@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// Beyond this many events, the oldest quarter is erased.
+/// Maximum number of events in the log. Beyond it, the oldest quarter is erased.
 const EVENTS_MAX: usize = 200;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +47,7 @@ pub(crate) struct Event {
     title: String,
     /// Old and new values, by key within the bill.
     pub(crate) changes: BTreeMap<String, [String; 2]>,
-    /// The claimed author of an older wallet's unsigned edit, which `by` only witnessed.
+    /// For an older wallet's unsigned edit, its claimed author. `by` then only logged the edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unsigned_by: Option<String>,
 }
@@ -66,7 +66,7 @@ impl Event {
         serde_json::from_str(text.split_once(' ')?.1).ok()
     }
 
-    /// Adds the differences between two versions of a bill.
+    /// Records the differences between two versions of a bill in the event.
     pub(crate) fn comparing(mut self, before: &Fields, after: &Fields) -> Self {
         self.title = after.get("title").or(before.get("title")).cloned().unwrap_or_default();
         for key in before.keys().chain(after.keys()) {
@@ -110,7 +110,7 @@ impl Group {
         ))
     }
 
-    /// Returns the document row of a signed event.
+    /// Signs an event, and returns its document key and value.
     pub(crate) fn sign(&self, id: &str, event: &Event) -> (String, String) {
         let json = json!(event).to_string();
         let signature = codec::encode(&self.keys.signing.sign(&self.digest(id, &json)));
@@ -128,7 +128,7 @@ impl Group {
         Some(event)
     }
 
-    /// Writes one edit without logging it.
+    /// Applies an edit without adding an event to the change log.
     pub(crate) fn write(&mut self, (mut written, mut erased): EditEffects) -> Result<(), Refusal> {
         let events = self.document.under("h/").count();
         // Deleted bills stay in the log, so a full group gains room only if the log shrinks.
@@ -142,7 +142,7 @@ impl Group {
         self.document.write(self.me(), written, &erased)
     }
 
-    /// Writes one edit and its event.
+    /// Applies an edit, and adds a signed event to the change log.
     pub(crate) fn commit(
         &mut self,
         kind: Kind,

@@ -12,12 +12,13 @@ use crate::view::{Bill, Person, people, position};
 use hundi_engine::board::MemberId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Any value of a bill's `asked` key keeps newcomers out of it. This one implies no collection.
+/// Value of a bill's `asked` key that fixes its participants without implying a bank collection.
+/// Any value of that key excludes later joiners.
 pub(crate) const FIXED: &str = "fixed";
 /// Exact amounts are stored as one item per member, whose ID has this prefix.
 pub(crate) const EXACT: &str = "x";
-/// Several payers are stored as a shop whose device has this prefix. The bank knows no such
-/// payee, so an older wallet cannot collect the whole bill for one of them.
+/// Several payers are encoded as a fake shop whose device id has this prefix. The bank knows no
+/// such payee, so an older wallet cannot collect the whole bill for one payer.
 const PAYERS: &str = "payers:";
 
 pub(crate) fn version_row(member: &MemberId) -> (String, String) {
@@ -41,7 +42,8 @@ impl Document {
         !self.text(&format!("m/{member}/version")).is_empty()
     }
 
-    /// Whether an older wallet asked the bank to collect a bill. It never recorded the outcome.
+    /// Returns whether an older wallet asked the bank to collect a bill. Such wallets never
+    /// recorded the outcome.
     pub(crate) fn has_legacy_collection(&self, bill: &str) -> bool {
         self.versions(&format!("b/{bill}/asked")).any(|asked| {
             asked.text != FIXED
@@ -64,12 +66,12 @@ impl Document {
         people(self).into_iter().filter(|it| !it.member.is_gone).map(|it| it.member.id).collect()
     }
 
-    /// Lists the bills whose shares still follow the membership.
+    /// Lists the bills whose participants still change with the group's membership.
     pub(crate) fn unfixed_bills(&self) -> impl Iterator<Item = &str> {
         self.bill_ids().filter(|id| self.text(&format!("b/{id}/asked")).is_empty())
     }
 
-    /// Returns the rows that fix a bill's default participants.
+    /// Returns the rows that pin a bill's default participants to the members in `among`.
     pub(crate) fn fix_shares(&self, bill: &str, among: &BTreeSet<String>) -> Vec<(String, String)> {
         let weights = format!("b/{bill}/w/");
         people(self)
@@ -84,8 +86,9 @@ impl Document {
 }
 
 impl Group {
-    /// Completes a merge. `before` is this phone's previous document, and `theirs` the present
-    /// members in the sender's.
+    /// Completes a merge by pinning participants, logging older wallets' edits and preserving
+    /// departed members' names. `before` is this phone's previous document, and `theirs` the
+    /// current members in the sender's.
     pub(crate) fn repair(
         &mut self,
         before: &Document,
@@ -112,7 +115,7 @@ impl Group {
         if names.is_empty() { Ok(()) } else { self.write((names, Vec::new())) }
     }
 
-    /// Returns events for the changes to bills that arrived without one.
+    /// Returns change log events for the bill edits that an older wallet made without logging them.
     fn witness(&self, before: &Document) -> Vec<(String, String)> {
         let (document, seen) = (&self.document, before.seen());
         let mut authors = document.seen();
@@ -141,7 +144,7 @@ impl Group {
             if kind == Kind::Edit && event.changes.contains_key("asked") {
                 event.kind = Kind::Collect;
             }
-            // An erasure leaves no stamp: any member with new edits may have made it.
+            // A deletion leaves no timestamp, so any member with new edits may have made it.
             let mut stamps: BTreeSet<_> = event
                 .changes
                 .keys()
@@ -154,7 +157,7 @@ impl Group {
             let (stamp, by) = stamps.last().filter(|_| !event.changes.is_empty())?;
             let is_sole = stamps.iter().all(|it| it.1 == *by);
             event.unsigned_by = Some(if is_sole { hex(by) } else { String::new() });
-            // All witnesses of one edit write the same key.
+            // Every wallet that logs this edit derives the same key, which avoids duplicates.
             Some(self.sign(&format!("{stamp:08x}-{bill}"), &event))
         };
         let bills: BTreeSet<_> = before.bill_ids().chain(document.bill_ids()).collect();

@@ -14,62 +14,63 @@ use serde_json::{Value, json};
 
 #[derive(Deserialize)]
 struct Call {
-    /// 32 fresh bytes, in hexadecimal digits.
+    /// 32 fresh random bytes, in hexadecimal.
     entropy: String,
     #[serde(default)]
     now_ms: u64,
     what: CallKind,
 }
 
-/// What is asked. Whatever changes the group gives the bytes that are to be stored.
+/// The requested operation. One that changes the group returns the bytes to persist.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum CallKind {
-    /// The bytes are a stored group: what follows is about that one.
+    /// Loads the stored group in the binary data, for use by later calls.
     Open,
     Begin {
         name: String,
         me: Person,
     },
-    /// To which group a text invites.
+    /// Returns the id and name of the group that an invitation is for.
     Read(String),
     Join {
         text: String,
         me: Person,
     },
     Edit(Edit),
-    /// Returns no bytes if nothing changed.
+    /// Applies an action. Returns no bytes if nothing changed.
     Act(Action),
     Participate(Participation),
     Summary,
     History,
-    /// The group, and all of one bill.
+    /// Returns the group's view and, optionally, one bill's details.
     View {
         bill: Option<String>,
     },
-    /// Gives what to send to a board.
+    /// Returns a sync request to send to a relay.
     Ask {
         brings: bool,
     },
-    /// The bytes are a board's answer.
+    /// Processes the relay's response in the binary data.
     Hear,
     /// `Ask` on the channel for former members.
     AskFormer {
         brings: bool,
         cursor: Cursor,
     },
-    /// `Hear` on that channel. Returns no bytes if nothing changed.
+    /// `Hear` on the channel for former members. Returns no bytes if nothing changed.
     HearFormer {
         cursor: Cursor,
     },
 }
 
-/// The group that a page works on.
+/// The call handler for the wallet page. It holds the currently open group.
 #[derive(Debug, Default)]
 pub struct Page(Option<Group>);
 
 impl Page {
-    /// Carries out what was said. The reply begins with its whole length, and has an `answer` or is `refused`.
+    /// Executes one request. The response starts with its length, and its JSON has either an
+    /// `answer` or a `refused` field.
     pub fn call(&mut self, said: &[u8]) -> Vec<u8> {
         let (reply, bytes) = match self.answer(said) {
             Ok((answer, bytes)) => (json!({ "answer": answer }), bytes),

@@ -1,5 +1,5 @@
-//! Changes to who takes part in bills: friends without an account, late joiners, and money that
-//! came back. All are written in keys from which older wallets compute the same balances.
+//! Changes to who shares in bills: guests without an account, late joiners and refunds. All use
+//! document keys from which older wallets compute the same balances.
 
 use crate::edit::{NAME_MAX, line, sum};
 use crate::group::{Group, MEMBERS_MAX, Person, Refusal};
@@ -14,21 +14,21 @@ use hundi_ledger::id::SealingKey;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
-/// Prefix of the device of a guest, who has no wallet. The bank knows no such payer.
+/// Device id prefix of a guest, who has no wallet. The bank knows no such payer.
 const GUEST: &str = "guest:";
-/// The value of a bill's `kind` key for money that came back.
+/// Value of a bill's `kind` key that marks it as a refund.
 pub(crate) const REFUND: &str = "refund";
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Participation {
-    /// Adds a friend without an account.
+    /// Adds a guest: a friend without an account.
     AddGuest(String),
-    /// Gives a guest's shares and payments to a member.
+    /// Transfers a guest's shares and payments to a member.
     MergeGuest { guest: String, member: String },
-    /// Answers whether a member shares the bills from before they joined.
+    /// Sets whether a member shares the bills from before they joined.
     EarlierBills { member: String, takes_part: bool },
-    /// Records money that `to` received, and that belongs to `among` equally.
+    /// Records a refund that `to` received, and that belongs equally to the members in `among`.
     Refund { title: String, minor: u64, at: u32, to: String, among: BTreeSet<String> },
 }
 
@@ -73,7 +73,8 @@ impl Group {
         self.commit(Kind::Join, &id, (written, Vec::new()))
     }
 
-    /// Members with the same device are one person, as after rejoining.
+    /// Merges a guest into a member by giving it the member's device id, since members with the
+    /// same device count as one person.
     fn merge_guest(&mut self, guest: &str, member: &str) -> Result<(), Refusal> {
         let members = self.document.members();
         let find = |id: &str, is_guest: bool| {
@@ -81,13 +82,13 @@ impl Group {
             found.filter(|it| it.person.device.starts_with(GUEST) == is_guest)
         };
         let (from, to) = find(guest, true).zip(find(member, false)).ok_or(Refusal::Missing)?;
-        // Two shares or two receipts of one person would collapse into one.
+        // Refuse if the member has shares or payments, which would collide with the guest's.
         let people = view::people(&self.document);
         let summary = self.summary();
         if position(&people, member).is_none_or(|it| summary.involves(&people[it])) {
             return Err(Refusal::Missing);
         }
-        // Older wallets know no other kind of event, and show that the guest was removed.
+        // Log a `Leave`: older wallets know no merge event, and show the guest as removed.
         let mut event = self.event(Kind::Leave, guest);
         event.changes.insert("merged".to_owned(), [guest, member].map(str::to_owned));
         let written = vec![
@@ -95,7 +96,7 @@ impl Group {
             (about(&from.id, "gone"), member.to_owned()),
             self.sign(&self.fresh_id(), &event),
         ];
-        // The guest's shares count only where the member has no value of their own.
+        // Erase the member's own weights, which would override the guest's.
         let erased = self.document.bill_ids().map(|it| format!("b/{it}/w/{member}")).collect();
         self.write((written, erased))
     }
@@ -127,7 +128,8 @@ impl Group {
         self.document.encode_payers(&among.into_iter().zip(parts).collect())
     }
 
-    /// A refund is a bill in reverse: those who get a part have paid it for the receiver.
+    /// Records a refund as a reversed bill: the beneficiaries are its payers, and the receiver is
+    /// its only participant.
     fn add_refund(
         &mut self,
         [title, made]: [String; 2],
@@ -159,7 +161,7 @@ impl Group {
 }
 
 impl crate::document::Document {
-    /// Lists the members who joined after a bill, and about whose share nobody has decided.
+    /// Lists the members who joined after a bill was added, and whose share in it is undecided.
     pub(crate) fn late_joiners(&self, bill: &Bill, people: &[view::Person]) -> Vec<String> {
         let id = &bill.heading.id;
         let is_closed =

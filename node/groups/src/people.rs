@@ -8,13 +8,13 @@ use hundi_engine::board::{MemberId, Sender};
 use hundi_ledger::codec;
 use std::collections::BTreeSet;
 
-/// Under this stand the secrets of invitations.
+/// Document key of the invitation secrets.
 pub(crate) const DOOR: &str = "door";
 
 /// The secret of an invitation.
 pub(crate) type InvitationSecret = [u8; 16];
 
-/// Somebody who is in the group, or was.
+/// A current or former member of a group.
 #[derive(Clone, Debug)]
 pub(crate) struct Member {
     pub(crate) id: MemberId,
@@ -31,16 +31,17 @@ pub(crate) fn unhex<T: BorshDeserialize>(text: &str) -> Option<T> {
     borsh::from_slice(&HEXLOWER.decode(text.as_bytes()).ok()?).ok()
 }
 
-/// The name under which something about a member stands.
+/// Returns the document key of a member's field.
 pub(crate) fn about(member: &MemberId, what: &str) -> String {
     format!("m/{}/{what}", hex(member))
 }
 
-/// What stands for somebody who has left, or was taken out.
+/// Value of the `gone` field of a member who left or was removed.
 pub(crate) const LEFT: &str = "left";
 
 impl Document {
-    /// What a newcomer writes. It takes the place of a member on the same phone, which has lost or forgotten the group.
+    /// Returns the rows that add a member. It replaces any member with the same device, which must
+    /// have lost or deleted its copy of the group.
     pub(crate) fn joining(&self, sender: &Sender, person: Person) -> Vec<(String, String)> {
         let earlier = self.members().into_iter();
         let earlier = earlier.filter(|it| !it.is_gone && it.person.device == person.device);
@@ -55,9 +56,9 @@ impl Document {
         written
     }
 
-    /// In the order in which they came.
+    /// Returns all current and former members, in joining order.
     pub(crate) fn members(&self) -> Vec<Member> {
-        // Whoever has taken the place of somebody who was taken out meanwhile is out, too.
+        // A member that replaced a concurrently removed member also counts as removed.
         let slipped: BTreeSet<&str> = self.left().flatten().map(|it| &*it.text).collect();
         let member = |(name, written): (&str, &BTreeSet<VersionedText>)| {
             let (id, VersionedText { stamp, text, .. }) =
@@ -72,25 +73,26 @@ impl Document {
         members.into_iter().map(|(_, member)| member).collect()
     }
 
-    /// A member's name. After leaving, it is kept only for their bills and payments.
+    /// Returns a member's name. A former member's is kept only if bills or payments refer to them.
     pub(crate) fn name_of(&self, id: &str) -> &str {
         let [name, was] = ["name", "was"].map(|it| self.text(&format!("m/{id}/{it}")));
         if name.is_empty() { was } else { name }
     }
 
-    /// The secrets that let somebody in. Whoever has left knows the earlier ones, so each says how many had left when it was made.
+    /// Returns the valid invitation secrets. Each is tagged with the number of departures when it
+    /// was created, so that a departure revokes the secrets that the former member knows.
     pub(crate) fn doors(&self) -> Vec<InvitationSecret> {
         let gone = self.gone();
         let all = self.under(DOOR).flat_map(|(_, written)| written.iter().rev());
         all.filter_map(|it| unhex(it.text.strip_suffix(&gone)?)).collect()
     }
 
-    /// What makes a secret one of them.
+    /// Returns the row that makes `secret` the current invitation secret.
     pub(crate) fn opening(&self, door: &InvitationSecret) -> (String, String) {
         (DOOR.to_owned(), format!("{}{}", hex(door), self.gone()))
     }
 
-    /// What stands for each one who has left, or was taken out.
+    /// Returns the values of the `gone` field of each member who left or was removed.
     fn left(&self) -> impl Iterator<Item = &BTreeSet<VersionedText>> {
         let ends = self.under("m/").filter(|(name, _)| name.ends_with("/gone")).map(|(_, all)| all);
         ends.filter(|all| all.iter().any(|it| it.text == LEFT))

@@ -14,12 +14,12 @@ use hundi_ledger::id::SealingKey;
 use hundi_ledger::sign::SecretKey;
 use x25519_dalek::{PublicKey, StaticSecret};
 
-/// The first byte of what is sealed so.
+/// Format version: the first byte of an encrypted document.
 const VERSION: u8 = 1;
-/// Bytes by which a reader finds its wrap.
+/// Length of the tag by which a recipient finds its wrapped key, in bytes.
 const TAG: usize = 8;
 
-/// A member's secrets for one group.
+/// A member's secret keys for one group.
 pub(crate) struct Keys {
     pub(crate) signing: SecretKey,
     sealing: StaticSecret,
@@ -34,7 +34,8 @@ impl Keys {
         Self { sender: Sender { key: signing.public(), sealing: public }, signing, sealing }
     }
 
-    /// What it shares with another member. With a key of small order everybody would.
+    /// Derives the key shared with another member. Returns `None` if their public key has small
+    /// order, which would make the result public.
     pub(crate) fn with(&self, other: &Sender) -> Option<Reader> {
         let shared = self.sealing.diffie_hellman(&PublicKey::from(other.sealing.0));
         let reader = blake3::derive_key("hundi 2026 two members", shared.as_bytes());
@@ -48,7 +49,7 @@ impl std::fmt::Debug for Keys {
     }
 }
 
-/// A secret that the sender shares with one reader.
+/// A key-wrapping key that the sender shares with one recipient.
 pub(crate) struct Reader([u8; 32]);
 
 impl Reader {
@@ -56,7 +57,8 @@ impl Reader {
         Self(blake3::derive_key("hundi 2026 invitation to a group", door))
     }
 
-    /// Its tag in a parcel with that salt, and a key wrapped or unwrapped.
+    /// Returns this recipient's tag for `salt`, and `key` XORed with its pad. The same operation
+    /// wraps and unwraps.
     fn wrap(&self, salt: &[u8; 32], key: &[u8; 32]) -> ([u8; TAG], [u8; 32]) {
         let mut pad = [0; TAG + 32];
         blake3::Hasher::new_keyed(&self.0).update(salt).finalize_xof().fill(&mut pad);
@@ -72,7 +74,7 @@ struct Sealed {
     text: Vec<u8>,
 }
 
-/// Seals bytes. The key is used once, so it needs no nonce.
+/// Encrypts `plain` for `readers`. The content key is used only once, so the nonce is constant.
 pub(crate) fn seal(plain: &[u8], readers: &[Reader], entropy: &[u8; 32]) -> Option<Vec<u8>> {
     let key = *blake3::keyed_hash(entropy, plain).as_bytes();
     let salt = blake3::derive_key("hundi 2026 salt of a parcel", &key);
@@ -81,12 +83,12 @@ pub(crate) fn seal(plain: &[u8], readers: &[Reader], entropy: &[u8; 32]) -> Opti
     Some(codec::encode(&Sealed { version: VERSION, salt, wraps, text }))
 }
 
-/// Why nothing was read.
+/// The reason why a document could not be decrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UnsealError {
-    /// It is sealed for others.
+    /// None of the given keys is a recipient.
     ForOthers,
-    /// A later release has sealed it in another way.
+    /// The format version is from a newer release.
     Newer,
     Damaged,
 }

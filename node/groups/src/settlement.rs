@@ -10,16 +10,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Of two concurrent revisions, the later variant wins.
+/// The state of a payment between members. Of two concurrent revisions, the later variant wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
-    /// Signed offline or held for review. It counts, so that nobody pays again.
+    /// Signed offline or held for review. It counts towards balances, so that nobody pays twice.
     Pending,
     Paid,
     /// Failed, refunded or undone.
     Void,
-    /// Cleared together with the bills that it settled.
+    /// Removed from the balances, along with the bills that it settled, when the group was cleared.
     Cleared,
 }
 
@@ -27,21 +27,22 @@ pub(crate) enum State {
 pub(crate) struct Settlement {
     pub(crate) id: String,
     pub(crate) from: String,
-    /// Empty for cash given to a bill's shop.
+    /// The payee's member id, or empty for cash given to a bill's shop.
     pub(crate) to: String,
     pub(crate) minor: u64,
     pub(crate) is_cash: bool,
-    /// The bill, if this pays one share of it.
+    /// The bill's id, if this pays one share of a bill.
     pub(crate) bill: Option<String>,
     pub(crate) at: u32,
     pub(crate) stamp: u32,
-    /// The member who recorded it.
+    /// The member who recorded the payment.
     pub(crate) by: String,
-    /// Version vector: how many records for this payer and payee `by` had from each member.
+    /// Version vector: per member, the number of their records for this payer and payee that `by`
+    /// had seen.
     pub(crate) seen: BTreeMap<String, u32>,
     pub(crate) revision: u32,
     pub(crate) state: State,
-    /// Whether a member confirmed that it duplicates no other record.
+    /// Whether a member confirmed that this record is not a duplicate.
     pub(crate) is_separate: bool,
 }
 
@@ -89,13 +90,13 @@ pub(crate) struct Payment {
     pub(crate) is_suspect: bool,
 }
 
-/// Flags concurrent cash records. One that repeats another's amount does not count until a member
-/// confirms it. Wallet payments always count.
+/// Flags concurrent cash records as possible duplicates. One with the same amount as another does
+/// not count until a member confirms it. Wallet payments always count.
 pub(crate) fn deduplicate(mut records: Vec<Settlement>, people: &[Person]) -> Vec<Payment> {
     records.retain(|it| it.state != State::Cleared);
     records.sort_by_key(|it| (it.is_cash, it.bill.is_none(), it.stamp));
     let mut payments: Vec<Payment> = Vec::new();
-    // An original absorbs at most one copy from each member.
+    // Each original record matches at most one duplicate per member.
     let mut absorbed = BTreeSet::new();
     for record in records {
         let may_repeat = record.is_cash && record.is_live() && !record.is_separate;

@@ -2,16 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-/// How a bill is split.
+/// The method by which a bill is divided among its participants.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Split {
-    /// The same for all who take part.
+    /// All participants pay the same amount.
     #[default]
     Equal,
-    /// By each one's number of shares.
+    /// Participants pay in proportion to their numbers of shares.
     Shares,
-    /// By what each one had. Tax, tip and discount follow that.
+    /// Participants pay for their line items. Tax, tip and discounts are divided in proportion.
     Items,
 }
 
@@ -29,8 +29,8 @@ impl Split {
     }
 }
 
-/// Parts of `sum` in proportion to `weights`. What does not divide goes, a unit each, to those who were rounded down most, and among
-/// equals to the first. Without any weight nobody has a part.
+/// Divides `sum` in proportion to `weights` by the largest remainder method, with ties going to the
+/// earlier weight. If all weights are zero, so are all parts.
 pub fn divide(sum: u64, weights: &[u64]) -> Vec<u64> {
     let all = weights.iter().copied().map(u128::from).sum::<u128>();
     if all == 0 {

@@ -1,4 +1,4 @@
-//! Documents with rows that a current wallet never writes.
+//! Tests of documents with forged or legacy rows, which a current wallet never writes.
 
 use crate::action::Action;
 use crate::edit::Edit;
@@ -7,7 +7,8 @@ use crate::legacy::version_row;
 use crate::{Group, Person, Refusal};
 use serde_json::json;
 
-/// Returns Asha's group, a replica with Ravi's keys, and a bill of 900 that she paid for both.
+/// Returns Asha's group, a replica with Ravi's keys, and the id of a bill of 900 that she paid for
+/// both.
 fn dinner() -> (Group, Group, String) {
     let person = |name: &str| Person { name: name.to_owned(), device: format!("1-{name}") };
     let mut asha = Group::begin("Friends", person("Asha"), &[1; 32]).unwrap();

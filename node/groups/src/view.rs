@@ -10,116 +10,116 @@ use hundi_ledger::money::Amount;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// A group.
+/// A group's members and bills, for display.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct View {
-    /// What boards know it by.
+    /// The group's id, in hexadecimal.
     pub id: String,
-    /// What it is called.
+    /// The group's name.
     pub name: String,
-    /// This phone's member.
+    /// This phone's member id.
     pub me: String,
-    /// Whether it was invited, and has not found the group yet.
+    /// Whether this phone is joining, and has not received the group's document yet.
     pub is_waiting: bool,
-    /// What keeps it from reading the others' news.
+    /// The problem that prevents this phone from syncing, if any.
     pub trouble: Option<Trouble>,
-    /// What stands behind the `#` of a link that invites.
+    /// The URL fragment of the current invitation link, if there is one.
     pub invitation: Option<String>,
-    /// Everybody who is in it, or was.
+    /// All current and former members.
     pub members: Vec<Member>,
-    /// The newest first.
+    /// The bills, newest first.
     pub bills: Vec<Heading>,
 }
 
-/// One of its people.
+/// A current or former member, or a shop as a bill's payee.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Member {
-    /// What edits name it by.
+    /// The member's id, as used in edits.
     pub id: String,
-    /// Empty once it has left.
+    /// The display name, which is empty once the member has left.
     pub name: String,
-    /// What the bank knows it by.
+    /// The device's author id, by which the bank finds the account.
     pub device: String,
-    /// Whether it has left.
+    /// Whether the member has left or was removed.
     pub is_gone: bool,
 }
 
-/// A bill in a list.
+/// The summary of a bill, as shown in a list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Heading {
-    /// What edits name it by.
+    /// The bill's id, as used in edits.
     pub id: String,
-    /// Under this the bank collects it, once.
+    /// The idempotency key under which the bank collects the bill at most once.
     pub reference: String,
-    /// Its date; by default when it was added, by that phone's clock.
+    /// The bill's date, in Unix seconds. It defaults to the creation time by its creator's clock.
     pub at: u64,
-    /// What for.
+    /// The bill's description.
     pub title: String,
-    /// How much.
+    /// The total, in minor units.
     pub minor: u64,
-    /// Whether somebody was about to ask the bank for it.
+    /// Whether a member has started to collect the bill through the bank.
     pub is_asked: bool,
 }
 
-/// All of a bill.
+/// The full details of a bill.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Bill {
-    /// What a list has of it.
+    /// The bill's summary fields.
     #[serde(flatten)]
     pub heading: Heading,
-    /// More words.
+    /// A free-text note.
     pub note: String,
-    /// Who gets the money. A shop has no id.
+    /// The bill's payee. A shop has an empty id.
     pub to: Member,
-    /// How it is split.
+    /// The method by which the bill is split.
     pub split: Split,
-    /// For everybody who is in the group or was, in the order in which they came.
+    /// The share of each current or former member, in joining order.
     pub parts: Vec<Part>,
-    /// What was bought.
+    /// The line items.
     pub items: Vec<Item>,
-    /// Where people have written different things at once.
+    /// The fields with unresolved concurrent edits.
     pub disputes: Vec<Dispute>,
 }
 
-/// What one member pays.
+/// One member's share of a bill.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Part {
-    /// Who.
+    /// The member's id.
     pub member: String,
-    /// Its shares; 0 if it takes no part.
+    /// The member's number of shares, or 0 if excluded from the bill.
     pub weight: u64,
-    /// How much.
+    /// The amount owed, in minor units.
     pub minor: u64,
 }
 
-/// Something that was bought.
+/// A line item of a bill.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Item {
-    /// What edits name it by.
+    /// The item's id, as used in edits.
     pub id: String,
-    /// What it is.
+    /// The item's description.
     pub name: String,
-    /// Its price.
+    /// The price, in minor units.
     pub minor: u64,
-    /// Who had some. With nobody, all who take part had.
+    /// Ids of the members who share the item. If it is empty, all participants do.
     pub had: Vec<String>,
 }
 
-/// Texts that stand under one name.
+/// A bill field to which members concurrently wrote different values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Dispute {
-    /// The name within the bill: `sum`, `w/MEMBER`, `i/ITEM/price`.
+    /// The field's key within the bill, such as `sum`, `w/MEMBER` or `i/ITEM/price`.
     pub what: String,
-    /// The first one counts until somebody chooses.
+    /// The conflicting values. The first applies until a member resolves the conflict.
     pub texts: Vec<Text>,
 }
 
-/// One of them.
+/// One of the conflicting values in a [`Dispute`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Text {
-    /// The member who wrote it.
+    /// The id of the member who wrote the value.
     pub by: String,
-    /// As the document has it.
+    /// The value, as stored in the document.
     pub text: String,
 }
 
@@ -130,7 +130,7 @@ impl From<people::Member> for Member {
 }
 
 impl Group {
-    /// The group, with a line for each bill.
+    /// Returns the group's members and a summary of each bill.
     pub fn view(&self) -> View {
         let (document, waiting) = (&self.document, self.kept.waiting.as_ref());
         let mut bills: Vec<Heading> =
@@ -148,7 +148,7 @@ impl Group {
         }
     }
 
-    /// One bill, unless it was removed.
+    /// Returns a bill's details, or `None` if it does not exist.
     pub fn bill(&self, id: &str) -> Option<Bill> {
         self.bill_among(id, &people(&self.document))
     }
@@ -185,7 +185,7 @@ impl Group {
 }
 
 impl Document {
-    /// Oldest first.
+    /// Returns the ids of all bills, oldest first.
     pub(crate) fn bill_ids(&self) -> impl Iterator<Item = &str> {
         self.under("b/").filter_map(|(name, _)| name.strip_suffix("/made"))
     }
@@ -195,10 +195,10 @@ impl Document {
     }
 }
 
-/// Whoever has left and come back on the same phone is one person in a bill.
+/// A participant in bills. Members who left and rejoined on the same device are one person.
 pub(crate) struct Person {
     pub(crate) member: Member,
-    /// Those that it has had, the latest last.
+    /// All the member ids that the person has had, oldest first.
     pub(crate) ids: Vec<String>,
 }
 
@@ -207,7 +207,7 @@ impl Person {
         self.ids.iter().any(|it| it == id)
     }
 
-    /// What stands for it under a name that begins so.
+    /// Returns the value at `prefix` plus the person's member id, preferring their newest id.
     pub(crate) fn said<'a>(&self, document: &'a Document, begin: &str) -> &'a str {
         let mut said = self.ids.iter().rev().map(|id| document.text(&format!("{begin}{id}")));
         said.find(|it| !it.is_empty()).unwrap_or_default()
@@ -234,7 +234,7 @@ pub(crate) fn people(document: &Document) -> Vec<Person> {
     people
 }
 
-/// A sum that is none counts as nothing.
+/// Parses an amount in minor units. An invalid one counts as zero.
 fn minor(text: &str) -> u64 {
     text.parse().ok().filter(|it| Amount::new(*it).is_ok()).unwrap_or(0)
 }
@@ -267,7 +267,7 @@ fn items(document: &Document, bill: &str, people: &[Person]) -> Vec<Item> {
     document.under(&begin).filter_map(|(name, _)| name.strip_suffix("/name")).map(item).collect()
 }
 
-/// What each member had, in money.
+/// Returns each person's total share of the line items, in minor units.
 fn eaten(items: &[Item], people: &[Person], takes_part: &[u64]) -> Vec<u64> {
     let mut eaten = vec![0_u64; people.len()];
     for item in items {

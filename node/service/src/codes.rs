@@ -14,10 +14,10 @@ use hundi_ledger::replica::Shelf;
 use hundi_ledger::sync::TAG_ITEM;
 use hundi_transports::code;
 
-/// `GET /v1/payments/ID/codes`.
+/// Returns the QR codes to show to the other party of a payment (`GET /v1/payments/ID/codes`).
 ///
 /// # Errors
-/// When there is no such payment.
+/// Fails if the payment is unknown, or too large for QR codes.
 pub fn codes(engine: &Engine, shelf: &dyn Shelf, id: &str) -> Result<Codes, Refusal> {
     let id = parse_id(id)?;
     if engine.payment(&id, shelf).is_none() {
@@ -32,36 +32,37 @@ pub fn codes(engine: &Engine, shelf: &dyn Shelf, id: &str) -> Result<Codes, Refu
     Ok(Codes { codes })
 }
 
-/// What was read so far.
+/// Reassembles a series of scanned QR codes.
 #[derive(Clone, Debug, Default)]
 pub struct Reader(code::Reader);
 
-/// What a code has brought.
+/// The result of scanning one QR code.
 #[derive(Clone, Debug)]
 pub struct ScannedCode {
-    /// What explains it: published first ([`hundi_engine::Command::Publish`]).
+    /// Supporting records, to publish first with [`hundi_engine::Command::Publish`].
     pub items: Vec<Vec<u8>>,
-    /// What is said: comes then, on a link of the kind [`hundi_engine::LinkKind::Payment`].
+    /// Protocol messages, to deliver next on a [`hundi_engine::LinkKind::Payment`] link.
     pub messages: Vec<Vec<u8>>,
     about: CodeSubject,
     read: usize,
     of: usize,
 }
 
-/// Which payment a code may be about.
+/// The payment that a scanned code may refer to.
 #[derive(Clone, Debug)]
 enum CodeSubject {
-    /// The one that it offers.
+    /// The code offers this payment.
     Offered(Hash),
-    /// One of those that had no answer: only its payer can open a receipt.
+    /// The code may be a receipt for one of these unacknowledged payments. Receipts are encrypted
+    /// to the payer, so which one is not known yet.
     Unanswered(Vec<Hash>),
 }
 
 impl Reader {
-    /// `POST /v1/codes`, first half: reads a code.
+    /// Parses a scanned code: the first step of `POST /v1/codes`.
     ///
     /// # Errors
-    /// When it is none.
+    /// Fails if the text is not a payment code.
     pub fn take(
         &mut self,
         text: &str,
@@ -82,7 +83,8 @@ impl Reader {
         let (items, messages): (Vec<_>, Vec<_>) =
             fresh.into_iter().partition(|message| message.first() == Some(&TAG_ITEM));
         let mut items: Vec<Vec<u8>> = items.iter().map(|message| message[1..].to_vec()).collect();
-        // An item begins with its kind: what certifies comes before what it certifies.
+        // Items start with their type tag, so sorting puts certificates before the records that
+        // they certify.
         items.sort_unstable();
         Ok(ScannedCode { items, messages, about, read: progress.read, of: progress.of })
     }
@@ -93,7 +95,8 @@ fn is_unanswered(payment: &PaymentView) -> bool {
 }
 
 impl ScannedCode {
-    /// The second half: what the engine made of it.
+    /// Reports the scan's progress after the engine has processed it: the second step of
+    /// `POST /v1/codes`.
     pub fn tell(&self, engine: &Engine, shelf: &dyn Shelf) -> ScanProgress {
         let known = match &self.about {
             CodeSubject::Offered(id) => engine.payment(id, shelf),
@@ -107,7 +110,7 @@ impl ScannedCode {
     }
 }
 
-/// The entry that a message offers.
+/// Returns the ID of the log entry in `message`, if it is a payment offer.
 fn offered(message: &[u8], network: &NetworkId) -> Option<Hash> {
     let offer = Offer::decode(message.get(1..)?).ok()?;
     match Item::decode(network, &offer.entry) {

@@ -1,6 +1,6 @@
 //! Human-readable formatting of durations.
 
-/// Days and hours, or what is left of the last hour.
+/// Formats a duration as days and hours, or as minutes (at least one) if under an hour.
 pub fn in_words(seconds: u64) -> String {
     let count = |number: u64, unit: &str| match number {
         1 => format!("1 {unit}"),

@@ -25,12 +25,12 @@ pub struct Enrolment {
     pub origin: String,
     /// Whether the bank has accepted the device.
     pub joined: bool,
-    /// Kept until staff have compared the verification digits.
+    /// The invitation's secret, kept until bank staff have checked the verification digits.
     pub invitation: Option<Invitation>,
 }
 
 impl Enrolment {
-    /// The state before the first request to a bank.
+    /// Creates the state of a device that has not yet contacted its bank.
     pub fn new(origin: String) -> Self {
         Self { origin, joined: false, invitation: None }
     }
@@ -48,7 +48,7 @@ impl Enrolment {
     /// Builds the body of `POST /v1/join`. Repeating that request polls for the confirmation.
     ///
     /// # Errors
-    /// When there is no invitation.
+    /// Fails if there is no invitation.
     pub fn join_request(&self, network: NetworkId, keys: &Keys) -> Result<Join, Refusal> {
         let device = self.joining(network, keys).ok_or_else(incomplete_invitation)?;
         Ok(Join {
@@ -59,7 +59,7 @@ impl Enrolment {
         })
     }
 
-    /// Records the bank's response to that request. Returns whether the state must be stored.
+    /// Records the bank's response to `POST /v1/join`. Returns whether the state must be persisted.
     pub fn record_joined(&mut self, confirmed: bool) -> bool {
         let is_changed = !self.joined || confirmed;
         self.joined = true;
@@ -67,7 +67,8 @@ impl Enrolment {
         is_changed
     }
 
-    /// The digits that the owner reads to the bank's staff, until those have confirmed them.
+    /// Returns the verification digits that the owner reads to bank staff, or `None` once they are
+    /// confirmed.
     pub fn digits(&self, network: NetworkId, keys: &Keys) -> Option<String> {
         self.joining(network, keys).filter(|_| self.joined).map(|device| device.digits())
     }
@@ -87,7 +88,8 @@ impl Enrolment {
         SignedQuery { author: keys.author.to_string(), at, about, signature }
     }
 
-    /// `GET /v1/phone`, without the clock and links, which the caller adds.
+    /// Builds the response to `GET /v1/phone`, except for the clock and link fields, which the
+    /// caller adds.
     pub fn status(&self, engine: &Engine, keys: &Keys) -> Phone {
         let replica = engine.replica();
         let bank = replica.trust().network().bank(keys.author.bank);
@@ -109,16 +111,16 @@ fn incomplete_invitation() -> Refusal {
 /// Parses the secret that follows `#join=` in an invitation link.
 ///
 /// # Errors
-/// When it is truncated or mistyped.
+/// Fails if the secret is truncated or mistyped.
 pub fn parse_invitation(text: &str) -> Result<Invitation, Refusal> {
     let secret = BASE32_NOPAD.decode(text.trim().to_ascii_uppercase().as_bytes());
     secret.ok().and_then(|it| it.try_into().ok()).ok_or_else(incomplete_invitation)
 }
 
-/// Extracts the network from the response to `GET /v1/bank`.
+/// Extracts the network definition from the response to `GET /v1/bank`.
 ///
 /// # Errors
-/// When it is damaged, or does not include that bank.
+/// Fails if the genesis file is damaged or does not include that bank.
 pub fn network_of(bank: &Bank) -> Result<Network, Refusal> {
     let genesis = HEXLOWER_PERMISSIVE.decode(bank.genesis.as_bytes());
     let genesis = genesis.map_err(|_| Refusal::conflict("the bank's page is damaged"))?;

@@ -26,15 +26,16 @@ pub mod wallet;
 
 use thiserror::Error;
 
-/// Why a request is not done: the HTTP status, and what happened and what to do.
+/// A wallet API error: an HTTP status, with the cause and the next step.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{detail}")]
 pub struct Refusal {
-    /// 400 when it cannot be meant, 404 for what is not there, 409 when it cannot be done as things are.
+    /// HTTP status: 400 for invalid input, 404 for not found, 409 for a conflict with the current
+    /// state.
     pub status: u16,
-    /// For people.
+    /// Human-readable message.
     pub detail: String,
-    /// A word for the reason that stays the same, where a page has to say it in other languages.
+    /// Stable error code, for pages that translate the message.
     pub code: Option<&'static str>,
 }
 
@@ -45,27 +46,27 @@ impl From<Refusal> for hundi_api::Problem {
 }
 
 impl Refusal {
-    /// The request cannot be meant.
+    /// Creates a 400 error for an invalid request.
     pub fn input(detail: impl ToString) -> Self {
         Self { status: 400, detail: detail.to_string(), code: None }
     }
 
-    /// What it names is not there.
+    /// Creates a 404 error for a resource that does not exist.
     pub fn missing(detail: impl ToString) -> Self {
         Self { status: 404, detail: detail.to_string(), code: None }
     }
 
-    /// The request is meant, and cannot be done as things are.
+    /// Creates a 409 error for a valid request that the current state does not allow.
     pub fn conflict(detail: impl ToString) -> Self {
         Self { status: 409, detail: detail.to_string(), code: None }
     }
 
-    /// The request needs a device that has joined a bank.
+    /// Creates the error for a request that requires the device to have joined a bank.
     pub fn not_joined() -> Self {
         Self::conflict("this phone has not joined a bank yet")
     }
 
-    /// The same, for that reason.
+    /// Sets the stable error code.
     pub fn because(self, code: Option<&'static str>) -> Self {
         Self { code, ..self }
     }

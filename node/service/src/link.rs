@@ -4,18 +4,18 @@
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::request::named::{self, NamedRequest, ReadRequestError};
 
-/// What stands before a request. None of these characters follows in one, in lower case.
+/// Lower-case prefixes that start a payment request. Neither occurs inside one.
 const BEGINNINGS: [&str; 2] = ["pay=", "hundi:"];
 
 fn is_inside(character: char) -> bool {
     character.is_ascii_alphanumeric() || "-_=:".contains(character)
 }
 
-/// Reads the last request in a text. A bare code takes its payee's card from a named request
-/// directly before it, as in `pay=…#HUNDI:…`.
+/// Parses the last payment request in `text`. A bare code takes the payee's card (bank-signed name)
+/// from a named request directly before it, as in `pay=…#HUNDI:…`.
 ///
 /// # Errors
-/// When there is none, or none that this network has.
+/// Fails if `text` contains no valid request for this network.
 pub fn read(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequestError> {
     let mut found = read_last(text, network)?;
     if found.grant.is_none()
@@ -35,7 +35,7 @@ fn read_last(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadReques
     let rest = &text[begin..];
     let word = rest.split(|character| !is_inside(character)).next().unwrap_or_default();
     named::read(word, network).or_else(|error| {
-        // A mail program has broken it into lines.
+        // Retry without whitespace, in case an email client wrapped the link.
         let lines = rest.chars().filter(|character| !character.is_whitespace());
         let whole: String = lines.take_while(|character| is_inside(*character)).collect();
         named::read(&whole, network).map_err(|_| error)

@@ -4,52 +4,52 @@ use crate::pasted::pasted;
 use hundi_ledger::money::{Amount, Currency};
 use thiserror::Error;
 
-/// Why typed text is not an amount of money.
+/// Error parsing an amount or currency code typed by a user.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ParseMoneyError {
-    /// Not three letters of ISO 4217.
+    /// The text is not an ISO 4217 currency code.
     #[error("{0:?} is not an ISO 4217 currency: use a three-letter code, as in INR")]
     Currency(String),
-    /// Not a number as people write it.
+    /// The text is not a valid number.
     #[error("{0:?} is not an amount: give digits with at most one point, as in 12.50")]
     Number(String),
-    /// More decimals than the currency has.
+    /// The amount has more decimal places than the currency.
     #[error("{currency} has {decimals} decimals, {text:?} has more")]
     Decimals {
-        /// What was typed.
+        /// The input text.
         text: String,
-        /// The currency.
+        /// The expected currency.
         currency: Currency,
-        /// How many decimals it has.
+        /// The currency's number of decimal places.
         decimals: u32,
     },
-    /// Larger than any amount that can be promised.
+    /// The amount exceeds the protocol's maximum.
     #[error("{0:?} exceeds the maximum amount")]
     TooLarge(String),
-    /// Two people may read it differently.
+    /// A separator could be either a decimal point or a thousands separator.
     #[error("{text:?} may mean {less} or {more}: type the one that you mean")]
     Ambiguous {
-        /// What was typed.
+        /// The input text.
         text: String,
-        /// With the last digits behind a point.
+        /// The amount if the separator is a decimal point.
         less: String,
-        /// With all digits before it.
+        /// The amount if the separator groups digits.
         more: String,
     },
-    /// Money of another kind.
+    /// The text names a different currency.
     #[error("{text:?} is in another currency: give the amount in {currency}")]
     OtherCurrency {
-        /// What was typed.
+        /// The input text.
         text: String,
-        /// The currency.
+        /// The expected currency.
         currency: Currency,
     },
 }
 
-/// The currency with that code, which ISO 4217 must assign.
+/// Parses an ISO 4217 currency code, ignoring case.
 ///
 /// # Errors
-/// [`ParseMoneyError::Currency`].
+/// Returns [`ParseMoneyError::Currency`] for an unassigned code.
 pub fn parse_currency(text: &str) -> Result<Currency, ParseMoneyError> {
     let upper = pasted(text).to_ascii_uppercase();
     let unknown = || ParseMoneyError::Currency(text.to_owned());
@@ -57,29 +57,30 @@ pub fn parse_currency(text: &str) -> Result<Currency, ParseMoneyError> {
     Currency::new(&upper).map_err(|_| unknown())
 }
 
-/// How many decimals ISO 4217 gives a currency; 0 for one that it does not know.
+/// Returns a currency's ISO 4217 decimal places, or 0 if the currency is unknown.
 pub fn decimals(currency: Currency) -> u32 {
     let known = iso_currency::Currency::from_code(&currency.code());
     known.and_then(|known| known.exponent()).map_or(0, u32::from)
 }
 
-/// Where the digits of other scripts begin: Arabic, Persian, Devanagari, Bengali, Gurmukhi, Gujarati, Odia, Tamil, Telugu,
-/// Kannada, Malayalam, and those of full width.
+/// Code points of the digit zero in other scripts: Arabic, Persian, Devanagari, Bengali, Gurmukhi,
+/// Gujarati, Odia, Tamil, Telugu, Kannada, Malayalam and full-width.
 const ZEROS: [u32; 12] = [
     0x0660, 0x06F0, 0x0966, 0x09E6, 0x0A66, 0x0AE6, 0x0B66, 0x0BE6, 0x0C66, 0x0CE6, 0x0D66, 0xFF10,
 ];
 
-/// How rupees are written beside their sign, where there are some.
+/// Ways of marking an amount as rupees, other than the currency sign.
 const RUPEES: [&str; 6] = ["/-", "RS.", "RS", "रु.", "रु॰", "रु"];
 
-/// A digit of any script as 0 to 9; whatever else as it is.
+/// Converts a digit of a supported script to ASCII, and returns other characters unchanged.
 pub fn plain_digit(character: char) -> char {
     let code = u32::from(character);
     let digit = ZEROS.iter().find_map(|zero| char::from_digit(code.checked_sub(*zero)?, 10));
     digit.unwrap_or(character)
 }
 
-/// A number as a keyboard for English has it: digits, points, and commas for whatever groups digits.
+/// Normalises a character of a number to an ASCII digit, a decimal point, or a comma for any group
+/// separator.
 fn plain(character: char) -> char {
     match character {
         '\u{66b}' => '.',
@@ -88,17 +89,17 @@ fn plain(character: char) -> char {
     }
 }
 
-/// Parses an amount in major units, as people type it: `12.5`, `1,25,000`, `₹ १२.५०` and `500 INR`.
+/// Parses an amount in major units, as users type it: `12.5`, `1,25,000`, `₹ १२.५०` or `500 INR`.
 ///
 /// # Errors
-/// What is wrong with the text. What two people may read differently is refused, too.
+/// See [`ParseMoneyError`]. Ambiguous input such as `12,50` is rejected.
 pub fn parse_amount(text: &str, currency: Currency) -> Result<Amount, ParseMoneyError> {
     let number = || ParseMoneyError::Number(text.to_owned());
     let large = || ParseMoneyError::TooLarge(text.to_owned());
     let clean: String = pasted(text).chars().map(plain).collect();
     let bare = without_currency(&clean.to_uppercase(), currency)
         .ok_or_else(|| ParseMoneyError::OtherCurrency { text: text.to_owned(), currency })?;
-    // A space groups digits as a comma does.
+    // Treat spaces as group separators.
     let bare: String = bare.split_whitespace().collect::<Vec<_>>().join(",");
     let (whole, fraction) = bare.split_once('.').unwrap_or((&bare, ""));
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
@@ -116,7 +117,7 @@ pub fn parse_amount(text: &str, currency: Currency) -> Result<Amount, ParseMoney
         [first, last] if fraction.is_empty() && (1..=decimals as usize).contains(&last.len()) => {
             return Err(ambiguous(first, last));
         }
-        // Thousands, lakhs and crores, or thousands and millions.
+        // Accept both Indian (lakh and crore) and Western digit grouping.
         [first, between @ .., last]
             if last.len() != 3
                 || !(1..=3).contains(&first.len())
@@ -133,7 +134,7 @@ pub fn parse_amount(text: &str, currency: Currency) -> Result<Amount, ParseMoney
     let given = u32::try_from(fraction.len()).map_err(|_| number())?;
     if given > decimals {
         return Err(match given {
-            // Elsewhere a point groups digits, and here a zero at the end says nothing.
+            // `1.250` could be 1.25 with a trailing zero, or 1250 with grouped digits.
             3 if decimals == 2 && fraction.ends_with('0') && (1..=3).contains(&whole.len()) => {
                 ambiguous(&whole, fraction)
             }
@@ -144,7 +145,8 @@ pub fn parse_amount(text: &str, currency: Currency) -> Result<Amount, ParseMoney
     minor.and_then(|minor| Amount::new(minor).ok()).ok_or_else(large)
 }
 
-/// A number without the sign or letters of its currency; none where they are another one's.
+/// Strips the currency's sign or code from an amount. Returns `None` if the text names another
+/// currency.
 fn without_currency(text: &str, currency: Currency) -> Option<String> {
     let code = currency.code();
     let known = iso_currency::Currency::from_code(&code);
@@ -161,17 +163,18 @@ fn without_currency(text: &str, currency: Currency) -> Option<String> {
     (!bare.contains(is_other) && !letters.clone().any(is_code)).then(|| bare.to_owned())
 }
 
-/// An amount in major units with its currency: `12.50 INR`.
+/// Formats an amount in major units with its currency: `12.50 INR`.
 pub fn show(minor: u64, currency: Currency) -> String {
     format!("{} {currency}", show_number(minor, currency))
 }
 
-/// An amount in major units without its currency: `12.50`.
+/// Formats an amount in major units without its currency: `12.50`.
 pub fn show_number(minor: u64, currency: Currency) -> String {
     hundi_decimal::format(minor, decimals(currency))
 }
 
-/// A message of the engine or the books, which know no decimals, with its sums as people read them.
+/// Rewrites each `N minor units` in an engine or journal message as a formatted amount, such as
+/// `12.50 INR`.
 pub fn in_major_units(text: &str, currency: Currency) -> String {
     let (mut said, mut rest) = (String::new(), text);
     while let Some((part, after)) = rest.split_once(" minor units") {

@@ -1,5 +1,5 @@
-//! Village box names: an address and a key prefix, as in `192.168.4.1-…`. They appear on the box's
-//! poster, in payment request hints and in the bank's records.
+//! Names of village hubs (boxes): an address and a key prefix, as in `192.168.4.1-…`. They appear
+//! on the hub's poster, in payment request hints and in the bank's records.
 
 use hundi_ledger::id::AuthorId;
 use std::fmt;
@@ -7,36 +7,38 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 use thiserror::Error;
 
-/// Where every box answers. The policy of the page names it, and phones keep that policy.
+/// TCP port of every village hub. It is fixed in the wallet page's Content Security Policy, which
+/// phones cache.
 pub const PORT: u16 = 4250;
-/// What stands before a name, in a hint and in an address.
+/// Prefix of a hub name in a request hint or URL query.
 const MARK: &str = "box=";
-/// Hexadecimal digits of the key: nobody finds a second key that begins so.
+/// Number of hex digits of the hub's key in its name: enough to make finding another key with that
+/// prefix infeasible.
 const KEY_DIGITS: usize = 20;
-/// Letters of the longest host.
+/// Maximum host name length, in characters.
 const HOST_MAX: usize = 63;
 
-/// One box.
+/// The name of a village hub: its host and a prefix of its public key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BoxName {
     host: String,
     key: String,
 }
 
-/// Why a text names no box.
+/// Error parsing a village hub's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BoxNameError {
-    /// It has another form.
+    /// The text is not of the form `HOST-KEY`.
     #[error("this is not the name of a box: copy all of it, as `hundi box` prints it")]
     Form,
-    /// Browsers would not call it.
+    /// The host is not a local address that a browser wallet can connect to.
     #[error(
         "phones reach a box only at a private IPv4 address such as 192.168.4.1, or a name that ends in .local"
     )]
     Host,
 }
 
-/// Whether an address is one of the local network.
+/// Returns whether an address is private, loopback or link-local.
 pub fn is_near(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(it) => it.is_private() || it.is_loopback() || it.is_link_local(),
@@ -45,15 +47,15 @@ pub fn is_near(address: IpAddr) -> bool {
 }
 
 impl BoxName {
-    /// The box with that key, at that host.
+    /// Creates the name of the hub at `host` with `author`'s key.
     ///
     /// # Errors
-    /// When no browser would call that host.
+    /// Fails if `host` is neither a local IPv4 address nor a `.local` name.
     pub fn new(host: &str, author: &AuthorId) -> Result<Self, BoxNameError> {
         format!("{host}-{}", &author.key.to_string()[..KEY_DIGITS]).parse()
     }
 
-    /// The box that a hint, a link or a message names.
+    /// Finds a hub name (`box=…`) in a request hint, link or message.
     pub fn find(text: &str) -> Option<Self> {
         let lower = text.to_ascii_lowercase();
         let (_, rest) = lower.split_once(MARK)?;
@@ -61,17 +63,17 @@ impl BoxName {
         rest.split(|it| !is_inside(it)).next()?.trim_end_matches('.').parse().ok()
     }
 
-    /// As it stands among a request's hints, and behind the `?` of a link.
+    /// Formats the name as `box=NAME`, for a request hint or URL query.
     pub fn hint(&self) -> String {
         format!("{MARK}{self}")
     }
 
-    /// The host name or IP address.
+    /// Returns the host name or IP address.
     pub fn host(&self) -> &str {
         &self.host
     }
 
-    /// Whether it is the box that has proved that key.
+    /// Returns whether `author`'s key starts with the key prefix in this name.
     pub fn has_key(&self, author: &AuthorId) -> bool {
         author.key.to_string().starts_with(&self.key)
     }

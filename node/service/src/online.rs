@@ -14,12 +14,12 @@ pub struct BankRequest {
     pub path: String,
     /// Additional headers.
     pub headers: BTreeMap<&'static str, String>,
-    /// The body of a `POST`; none for a `GET`.
+    /// The body of a `POST`; `None` for a `GET`.
     pub body: Option<Value>,
 }
 
 impl BankRequest {
-    /// A request without additional headers.
+    /// Creates a request without additional headers.
     pub fn new(path: &str, body: Option<Value>) -> Self {
         Self { path: path.to_owned(), headers: BTreeMap::new(), body }
     }
@@ -28,7 +28,7 @@ impl BankRequest {
 /// Builds the bank request for a wallet route. `sign` signs a query with the device key.
 ///
 /// # Errors
-/// When the route is not an online one, or the body is incomplete.
+/// Fails if the route is not an online one, or the body is incomplete.
 pub fn request(
     route: &str,
     body: &Value,
@@ -49,7 +49,8 @@ pub fn request(
     }
 }
 
-/// A customer API call: `{path, token, key, order}`, where `key` is the idempotency key.
+/// Builds a customer API request from `{path, token, key, order}`, where `key` is the idempotency
+/// key and `order` the body.
 fn customer_api(call: &Value) -> Result<BankRequest, Refusal> {
     let path = call["path"].as_str().filter(|path| path.starts_with("/v1/"));
     let (path, token) = path

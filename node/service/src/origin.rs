@@ -1,6 +1,7 @@
 //! Web origin (scheme, host and port) of a bank's public URL.
 
-/// The address as browsers spell it, for what a device signs is about that one. None if it is no such address.
+/// Normalises an origin as browsers do, because device signatures cover that exact form. Returns
+/// `None` if `text` is not an HTTP or HTTPS origin.
 pub fn origin(text: &str) -> Option<String> {
     let text = text.trim_end_matches('/').to_ascii_lowercase();
     let (scheme, usual) =

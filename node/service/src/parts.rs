@@ -6,12 +6,13 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Shelf;
 
-/// The payment that an entry belongs to. It goes by the id of its first part, and is as far as the last one. Where some parts have
-/// come to nothing it is what the others pay.
+/// Merges all parts of the payment that `entry` belongs to. The result has the first part's ID and
+/// the least advanced part's state. If only some parts failed, the amount is the total of the
+/// others.
 pub(crate) fn whole(engine: &Engine, shelf: &dyn Shelf, entry: PaymentView) -> PaymentView {
     let mut parts: Vec<_> = entry.parts.iter().filter_map(|id| engine.payment(id, shelf)).collect();
     let Some(id) = parts.first().map(|first| first.id) else { return entry };
-    // A payee who has refused one refuses the rest, whatever the bank says of that meanwhile.
+    // A payee that refused one part refuses them all, whatever the bank has decided so far.
     let said = |is: fn(PayeeVerdict) -> bool| parts.iter().any(|it| it.verdict.is_some_and(is));
     let is_refused =
         said(|it| it != PayeeVerdict::Accepted) && !said(|it| it == PayeeVerdict::Accepted);
@@ -29,7 +30,7 @@ pub(crate) fn whole(engine: &Engine, shelf: &dyn Shelf, entry: PaymentView) -> P
     PaymentView { id, sum, refund, ..last }
 }
 
-/// How far a part is; none if it has come to nothing.
+/// Ranks a part by its progress towards settlement, or returns `None` if it has failed.
 fn progress(part: &PaymentView) -> Option<u8> {
     match (part.state, part.sureness) {
         _ if part.verdict.is_some_and(|verdict| verdict != PayeeVerdict::Accepted) => None,

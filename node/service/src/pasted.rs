@@ -3,7 +3,7 @@
 
 use std::str::FromStr;
 
-/// Marks that take no room: joiners, and those that say in which direction a text runs.
+/// Returns whether a character is invisible: zero-width, a text direction mark or a soft hyphen.
 pub fn is_invisible(character: char) -> bool {
     matches!(character, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}' | '\u{ad}')
 }
@@ -12,25 +12,26 @@ fn is_around(character: char) -> bool {
     character.is_whitespace() || is_invisible(character) || "\"'`“”‘’«»‹›<>".contains(character)
 }
 
-/// A text without what stands around it when it is pasted.
+/// Trims the whitespace, quotes and invisible characters around pasted text.
 pub fn pasted(text: &str) -> &str {
     text.trim_matches(is_around)
 }
 
-/// An id, a key or a code: nothing that people see is a space in it.
+/// Cleans a pasted ID, key or code: trims it, and removes all whitespace and invisible characters
+/// inside.
 pub fn pasted_whole(text: &str) -> String {
     let seen = |character: &char| !character.is_whitespace() && !is_invisible(*character);
     pasted(text).chars().filter(seen).collect()
 }
 
-/// What somebody has typed, in quotes, as it is: only what nobody sees is left out.
+/// Wraps user input in quotes for display, removing only control and invisible characters.
 pub fn quoted(text: &str) -> String {
     let seen = |character: &char| !character.is_control() && !is_invisible(*character);
     format!("\"{}\"", text.chars().filter(seen).collect::<String>())
 }
 
-/// The text of a file, however an editor has saved it: with a mark at its start, or in UTF-16. None where it is in the
-/// code of a country.
+/// Decodes a text file in UTF-8, or in UTF-16 with a byte order mark. Returns `None` for other
+/// encodings, such as legacy code pages.
 pub fn text_of(bytes: &[u8]) -> Option<String> {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks();
@@ -45,10 +46,10 @@ pub fn text_of(bytes: &[u8]) -> Option<String> {
     }
 }
 
-/// Parses an id or a key as it was pasted; in capitals it is the same.
+/// Parses a pasted ID or key, ignoring case, whitespace and UUID dashes.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns the parse error of `T`.
 pub fn parse<T: FromStr>(text: &str) -> Result<T, T::Err> {
     let whole = pasted_whole(text);
     whole
@@ -56,7 +57,7 @@ pub fn parse<T: FromStr>(text: &str) -> Result<T, T::Err> {
         .or_else(|error| without_dashes(&whole).to_ascii_lowercase().parse().map_err(|_| error))
 }
 
-/// An id without the dashes of a UUID, as which apps show it.
+/// Removes the dashes from an ID displayed as a UUID. Other text is returned unchanged.
 pub fn without_dashes(text: &str) -> String {
     let parts: Vec<&str> = text.trim().split('-').collect();
     if parts.iter().map(|it| it.len()).eq([8, 4, 4, 4, 12]) {

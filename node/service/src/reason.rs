@@ -10,7 +10,7 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::request::named::ReadRequestError;
 use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 
-/// Why it stands where it stands; nothing where its state says it all.
+/// Explains a payment's state, or returns `None` if the state needs no explanation.
 pub(crate) fn reason(view: &PaymentView) -> Option<String> {
     let decided = match view.state {
         PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
@@ -29,7 +29,7 @@ pub(crate) fn reason(view: &PaymentView) -> Option<String> {
     decided.map(str::to_owned).or_else(|| view.not_now.map(|reason| reason.to_string()))
 }
 
-/// Why nothing was paid, with sums as people read them, and what would do.
+/// Formats a payment error for the user, with amounts in major units and the next step.
 pub(crate) fn not_paid(error: &PayError, request: &PaymentRequest, now: u32) -> String {
     let sum = |amount: &Amount| show(amount.minor(), request.currency);
     match error {
@@ -63,7 +63,7 @@ pub(crate) fn not_paid(error: &PayError, request: &PaymentRequest, now: u32) -> 
     }
 }
 
-/// A word for why nothing was paid, where a page has its own words for it.
+/// Returns the stable code of a payment error, if the wallet page has its own translation for it.
 pub(crate) fn code(error: &PayError) -> Option<&'static str> {
     Some(match error {
         PayError::Own => "own",
@@ -78,7 +78,7 @@ pub(crate) fn code(error: &PayError) -> Option<&'static str> {
     })
 }
 
-/// A word for why a text asks nobody for money.
+/// Returns the stable code of an error in parsing a payment request.
 pub(crate) fn not_read(error: &ReadRequestError) -> &'static str {
     match error {
         ReadRequestError::OtherNetwork => "other-network",
@@ -87,7 +87,7 @@ pub(crate) fn not_read(error: &ReadRequestError) -> &'static str {
     }
 }
 
-/// Why a limit is not to be had.
+/// Explains why the bank rejected a request for an offline limit.
 fn answered_by_bank(outcome: Outcome) -> Option<&'static str> {
     Some(match outcome {
         Outcome::RejectedUncovered => "your account holds no money: pay some in, then ask again",

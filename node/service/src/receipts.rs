@@ -7,7 +7,7 @@ use hundi_api::codes::VerifiedReceipt;
 use hundi_engine::Engine;
 use hundi_ledger::bank_receipt::{self, ReceiptError};
 
-/// `POST /v1/receipts/verify`, at that Unix time.
+/// Verifies a bank receipt at Unix time `now` (`POST /v1/receipts/verify`).
 pub(crate) fn verify(engine: &Engine, text: &str, now: u32) -> Result<VerifiedReceipt, Refusal> {
     let device = engine.own_author().ok_or_else(Refusal::not_joined)?;
     let receipt = bank_receipt::verify(text, engine.replica().trust(), &device).map_err(refusal)?;

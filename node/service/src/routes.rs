@@ -7,49 +7,52 @@ use hundi_api::codes::Code;
 use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
 
-/// A device as it is when it is asked.
+/// Read-only view of a device, passed to route handlers.
 pub struct DeviceView<'a> {
-    /// Its engine.
+    /// The device's engine.
     pub engine: &'a Engine,
-    /// What the engine reads.
+    /// The item store that the engine reads from.
     pub shelf: &'a dyn Shelf,
-    /// Unix seconds.
+    /// The current time, in Unix seconds.
     pub now: u32,
-    /// What the path names in braces.
+    /// Value of the route's path parameter, such as `{id}`; empty if it has none.
     pub at: &'a str,
 }
 
-/// Answers by looking at a device.
+/// A route handler that computes its result from a read-only view of the device and the request
+/// body.
 pub type QueryHandler<B, A> = fn(&DeviceView<'_>, B) -> Result<A, Refusal>;
 
-/// Requests that need more than the engine: each driver has its own ways to other devices.
+/// Routes that the daemon and the browser each implement themselves, because they depend on how the
+/// device reaches others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DriverRoute {
-    /// [`wallet::history`], of which a daemon gives parts.
+    /// [`wallet::history`], which the daemon paginates.
     History,
-    /// [`wallet::request`], with where the payer finds this device.
+    /// [`wallet::request`], with hints on how the payer can reach this device.
     Request,
-    /// [`wallet::pay`], and looking for the payee.
+    /// [`wallet::pay`], plus connecting to the payee.
     Pay,
-    /// [`codes::Reader::take`], and hearing what that brings.
+    /// [`codes::Reader::take`], plus passing the scanned data to the engine.
     Code,
 }
 
-/// Whoever drives an engine, and takes requests. Each has a path, and says `what` it is for.
+/// A host of the engine that serves the wallet routes. Each method registers one route, with `what`
+/// as its summary.
 pub trait Driver: Sized {
-    /// `GET`.
+    /// Registers a `GET` route.
     #[must_use]
     fn read<A: Typed>(self, path: &str, what: &str, look: QueryHandler<(), A>) -> Self;
 
-    /// `POST` that changes nothing.
+    /// Registers a read-only `POST` route.
     #[must_use]
     fn find<B: Typed, A: Typed>(self, path: &str, what: &str, look: QueryHandler<B, A>) -> Self;
 
-    /// `POST` without a body that has the engine do something.
+    /// Registers a `POST` route without a body that runs an engine command.
     #[must_use]
     fn act<A: Typed>(self, path: &str, what: &str, order: fn() -> Order<A>) -> Self;
 
-    /// The same with a body.
+    /// Registers a `POST` route that builds an engine command from its body.
     #[must_use]
     fn change<B: Typed, A: Typed>(
         self,
@@ -58,12 +61,12 @@ pub trait Driver: Sized {
         order: QueryHandler<B, Order<A>>,
     ) -> Self;
 
-    /// One that the driver answers in its own way.
+    /// Registers a route that the driver implements itself.
     #[must_use]
     fn own(self, path: &str, what: &str, which: DriverRoute) -> Self;
 }
 
-/// Shows every request to a driver.
+/// Registers every wallet route with `driver`.
 pub fn all<D: Driver>(driver: D) -> D {
     driver
         .read("/v1/balance", "Get the offline limit and payment totals", |it, ()| {
@@ -105,7 +108,8 @@ pub fn all<D: Driver>(driver: D) -> D {
         .change("/v1/limit", "Request a new offline limit", |_, body| wallet::limit(body))
 }
 
-/// What a path names in place of the braces of a pattern, if it is that pattern's; an empty text if that has none.
+/// Matches `path` against a pattern with at most one `{parameter}`. Returns the parameter's value
+/// (empty if there is none), or `None` on a mismatch.
 pub fn named<'a>(pattern: &str, path: &'a str) -> Option<&'a str> {
     let Some((before, name)) = pattern.split_once('{') else {
         return (pattern == path).then_some("");

@@ -5,7 +5,7 @@ use crate::routes::DeviceView;
 use crate::wallet::{balance, read_link};
 use hundi_api::routing::{GuardianRule, PaymentRoute, RouteChoice, RouteQuery};
 
-/// The facts that a payee's link states.
+/// The payee's capabilities, according to its payment link.
 #[derive(Clone, Copy, Debug)]
 struct Payee {
     is_same_bank: bool,
@@ -21,7 +21,7 @@ struct OfflineLimit {
     in_parts_minor: u64,
 }
 
-/// `POST /v1/requests/route`.
+/// Chooses how to pay a request (`POST /v1/requests/route`).
 pub(crate) fn route(device: &DeviceView<'_>, query: &RouteQuery) -> Result<RouteChoice, Refusal> {
     let request = read_link(device.engine, &query.uri)?.request;
     let balance = balance(device.engine, device.shelf, device.now)?;
@@ -83,7 +83,8 @@ mod tests {
     const AMOUNTS: [u64; 8] = [0, 500, 501, 1_000, 1_001, 4_001, 5_000, 5_001];
     const NONE: PaymentRoute = PaymentRoute::None;
 
-    /// Chooses for an account of 4,000 beside a limit of 1,000.
+    /// Returns the choice for each of `AMOUNTS`, with an account balance of 4,000 and an offline
+    /// limit of 1,000.
     fn choices(payee: Payee, is_connected: bool, guardian: &Value) -> [RouteChoice; 8] {
         AMOUNTS.map(|minor| {
             let query = json!({

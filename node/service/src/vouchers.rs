@@ -14,9 +14,9 @@ pub const PATH: &str = "/v1/vouchers/";
 #[derive(Deserialize)]
 struct VoucherRequest {
     text: String,
-    /// This phone's currency, to `take` one.
+    /// This phone's currency; required for the `take` action.
     currency: Option<String>,
-    /// The shop, to `sign` one over.
+    /// The shop's author ID; required for the `sign` action.
     payee: Option<String>,
 }
 
@@ -34,11 +34,12 @@ fn refused(why: VoucherCodeError) -> Refusal {
     }))
 }
 
-/// Creates a claim from a scanned voucher (`take`) or from one bound to this device (`sign`), or
-/// verifies a claim or bank response to be carried (`read`). Returns its details.
+/// Handles a voucher action and returns the code's details. `take` creates a claim from a scanned
+/// voucher, `sign` signs a voucher bound to this device over to a shop, and `read` verifies a claim
+/// or bank response before it is relayed.
 ///
 /// # Errors
-/// When the code is unreadable, forged, expired, or not valid for this device.
+/// Fails if the code is unreadable, forged, expired or not valid for this device.
 pub fn answer(
     engine: &Engine,
     keys: &Keys,

@@ -28,17 +28,18 @@ use hundi_ledger::trust::VerifiedItem;
 
 /// Prefix of a Bluetooth session in a request's hints.
 const BLE_HINT: &str = "ble:";
-/// Its prefix in a link's query.
+/// Prefix of a Bluetooth session in a link's query string.
 const BLE_PARAMETER: &str = "ble=";
 
-/// Something that the engine is to do, and how its answer is told when it is durable.
+/// Engine commands to execute, and a function that turns their result into an API response once it
+/// is durable.
 pub struct Order<T> {
     before: Option<Command>,
     command: Command,
     tell: ResponseMapper<T>,
 }
 
-/// Makes an answer for people of one of the engine's.
+/// Converts an engine result into an API response.
 pub type ResponseMapper<T> =
     Box<dyn FnOnce(Answer, &Engine, &dyn Shelf) -> Result<T, Refusal> + Send>;
 
@@ -56,16 +57,17 @@ impl<T> Order<T> {
         Self { before: None, command: asked.into(), tell: Box::new(tell) }
     }
 
-    /// Splits it: the commands for the engine, in order, and what makes an answer of that to the last one.
+    /// Returns the engine commands in order, and the function that maps the last one's result to a
+    /// response.
     pub fn split(self) -> (impl Iterator<Item = Command> + Send, ResponseMapper<T>) {
         (self.before.into_iter().chain([self.command]), self.tell)
     }
 }
 
-/// `GET /v1/balance`, at that Unix time.
+/// Returns the offline limit and payment totals at Unix time `now` (`GET /v1/balance`).
 ///
 /// # Errors
-/// When the device has no author.
+/// Fails if the node is a relay without a wallet.
 pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, Refusal> {
     let balance = engine.balance(now, shelf);
     let balance = balance
@@ -100,7 +102,7 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
     })
 }
 
-/// `GET /v1/alerts`, at that Unix time.
+/// Returns the number and freshness of the fraud alerts held at Unix time `now` (`GET /v1/alerts`).
 pub fn alerts(engine: &Engine, now: u32) -> Alerts {
     let (status, mut alerts) = (engine.mesh_status(now), Alerts::default());
     alerts.live = status.alerts as u64;
@@ -108,15 +110,14 @@ pub fn alerts(engine: &Engine, now: u32) -> Alerts {
     alerts
 }
 
-/// `GET /v1/history`.
+/// Lists the device's payments, merging multi-part ones (`GET /v1/history`).
 pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
     let firsts = engine.history(shelf).into_iter();
     let firsts = firsts.filter(|it| it.parts.first().is_none_or(|first| *first == it.id));
     History { payments: firsts.map(|it| row(&whole(engine, shelf, it))).collect(), next: None }
 }
 
-/// Counts the undecided entries that this device holds for others: it neither signed them nor is
-/// paid by them.
+/// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.
 pub fn carried(engine: &Engine, shelf: &dyn Shelf) -> usize {
     let entries = |author: AuthorId| engine.author(&author, shelf).map(Author::entries);
     let signed = engine.own_author().and_then(entries).map_or(0, |entries| entries.len());
@@ -127,18 +128,19 @@ pub fn carried(engine: &Engine, shelf: &dyn Shelf) -> usize {
     engine.replica().entries_len().saturating_sub(signed + received.count())
 }
 
-/// `GET /v1/payments/ID`.
+/// Returns one payment (`GET /v1/payments/ID`).
 ///
 /// # Errors
-/// When there is none.
+/// Fails if the ID is invalid or unknown.
 pub fn payment(engine: &Engine, shelf: &dyn Shelf, id: &str) -> Result<Payment, Refusal> {
     find(engine, shelf, parse_id(id)?).map(|view| row(&view))
 }
 
-/// `POST /v1/requests/read`: reads a link for the payer: who asks, for what, and whether it was paid.
+/// Decodes a payment request for the payer, including whether it is already paid
+/// (`POST /v1/requests/read`).
 ///
 /// # Errors
-/// When it is no link of a request.
+/// Fails if the text is not a payment request link.
 pub fn read_request(
     engine: &Engine,
     shelf: &dyn Shelf,
@@ -146,7 +148,7 @@ pub fn read_request(
 ) -> Result<DecodedRequest, Refusal> {
     let named::NamedRequest { request: asked, grant } = read_link(engine, &body.uri)?;
     let paid = payments_of(engine, shelf, asked.request).first().copied();
-    // What the bank has signed counts; a name of which that is not known is nobody's.
+    // Use the payee's name from the link only if the bank's signature on it verifies.
     let trust = engine.replica().trust();
     let signed = grant.and_then(|grant| trust.verify(Item::Grant(grant)).ok());
     let name = signed.and_then(|item| match item {
@@ -169,11 +171,11 @@ pub fn read_request(
     })
 }
 
-/// `POST /v1/requests`. `hints` say where the payer finds this device; those beyond what a request carries are
-/// left out.
+/// Creates a payment request (`POST /v1/requests`). `hints` tell the payer how to reach this
+/// device; any beyond the request's limit are dropped.
 ///
 /// # Errors
-/// When it cannot be meant, or as [`Order`] says.
+/// Fails on invalid input. Engine errors are reported through the [`Order`].
 pub fn request(
     body: NewPaymentRequest,
     hints: Vec<String>,
@@ -197,10 +199,10 @@ pub fn request(
     }))
 }
 
-/// `POST /v1/requests/withdraw`.
+/// Cancels an unpaid request (`POST /v1/requests/withdraw`).
 ///
 /// # Errors
-/// When it cannot be meant, or as [`Order`] says.
+/// Fails on invalid input. Engine errors are reported through the [`Order`].
 pub fn withdraw(body: &Withdraw) -> Result<Order<Withdrawn>, Refusal> {
     let request = pasted::parse(&body.request).map_err(|error| {
         Refusal::input(format!("{:?} is not a valid request ID: {error}", body.request))
@@ -216,11 +218,12 @@ pub(crate) fn read_link(engine: &Engine, link: &str) -> Result<named::NamedReque
     read.map_err(|error| Refusal::input(error).because(Some(not_read(&error))))
 }
 
-/// A request as a link to the payee's bank, where the payer's phone finds its wallet. It says what the bank calls the
-/// payee, if that may be shown.
+/// Formats a payment request as a link to the wallet page at `origin`. Includes the payee's
+/// bank-verified name, if it may be shown.
 pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin: &str) -> String {
     let text = engine.name_record(&request.payee, shelf).and_then(|card| request.to_named(&card));
-    // A request with a name has no hints, and earlier pages read only what is behind `#`.
+    // A named request cannot carry hints, so they go in the query. Older wallet pages read only the
+    // fragment.
     let session = request.hints.iter().find_map(|hint| hint.strip_prefix(BLE_HINT));
     let session = session.map(|session| format!("{BLE_PARAMETER}{session}"));
     let hints: Vec<_> =
@@ -232,11 +235,11 @@ pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin
     }
 }
 
-/// `POST /v1/requests/name`: puts the payee's card before a bare code, which keeps its hints.
-/// Earlier releases read only the code.
+/// Prefixes a bare request code with the payee's card (bank-signed name), keeping the code's hints
+/// (`POST /v1/requests/name`). Older releases read only the code.
 ///
 /// # Errors
-/// When it is no link of a request.
+/// Fails if the text is not a payment request link.
 pub fn name_request(engine: &Engine, shelf: &dyn Shelf, body: Link) -> Result<Link, Refusal> {
     let named::NamedRequest { request, grant } = read_link(engine, &body.uri)?;
     let own = engine.own_author().filter(|own| *own == request.payee && grant.is_none());
@@ -259,7 +262,7 @@ fn box_of(request: &PaymentRequest) -> Option<BoxName> {
     request.hints.iter().find_map(|hint| BoxName::find(hint))
 }
 
-/// A request as its payee shows it.
+/// Converts a payment request to the API response for its payee.
 pub fn shown(request: &PaymentRequest, ble: bool) -> Request {
     Request {
         uri: request.to_uri(),
@@ -271,10 +274,11 @@ pub fn shown(request: &PaymentRequest, ble: bool) -> Request {
     }
 }
 
-/// `POST /v1/payments`, at that Unix time. The request is what the link says.
+/// Decodes the request in `body` and builds the order that pays it, at Unix time `now`
+/// (`POST /v1/payments`).
 ///
 /// # Errors
-/// When it cannot be meant, or as [`Order`] says.
+/// Fails on invalid input. Engine errors are reported through the [`Order`].
 pub fn pay(
     engine: &Engine,
     shelf: &dyn Shelf,
@@ -303,16 +307,16 @@ pub fn pay(
                 Err(refusal.because(code(&error)))
             }
         });
-    // So that the history knows the payee's name, too.
+    // Store the payee's bank-signed record first, so that the history shows their name.
     order.before =
         grant.map(|grant| ask::Publish { items: vec![Item::Grant(grant).encode()] }.into());
     Ok((with_session(request, &body.uri), order))
 }
 
-/// `POST /v1/refunds`.
+/// Refunds a received payment (`POST /v1/refunds`).
 ///
 /// # Errors
-/// When it cannot be meant, or as [`Order`] says.
+/// Fails on invalid input. Engine errors are reported through the [`Order`].
 pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
     let payment = parse_id(&body.payment)?;
     let returned = amount(Some(body.returned_minor))?.unwrap_or_default();
@@ -333,10 +337,10 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
     }))
 }
 
-/// `POST /v1/recall`.
+/// Moves funds from the offline limit back to the account (`POST /v1/recall`).
 ///
 /// # Errors
-/// When it cannot be meant, or as [`Order`] says.
+/// Fails on invalid input. Engine errors are reported through the [`Order`].
 pub fn recall(body: &Recall) -> Result<Order<Recalled>, Refusal> {
     let amount = Amount::new(body.amount_minor).map_err(Refusal::input)?;
     Ok(Order::new(ask::Recall { amount }, |answer, engine, shelf| {
@@ -347,7 +351,7 @@ pub fn recall(body: &Recall) -> Result<Order<Recalled>, Refusal> {
     }))
 }
 
-/// `POST /v1/close`.
+/// Closes the offline limit (`POST /v1/close`).
 pub fn close() -> Order<Signed> {
     Order::new(ask::Close, |answer, _, _| match answer {
         Ok(id) => Ok(Signed { id: id.to_string(), state: None }),
@@ -355,10 +359,10 @@ pub fn close() -> Order<Signed> {
     })
 }
 
-/// `POST /v1/limit`: asks the bank for another limit; the answer comes over the mesh.
+/// Requests a new offline limit (`POST /v1/limit`). The bank's response arrives over the mesh.
 ///
 /// # Errors
-/// When it cannot be meant, or as [`Order`] says.
+/// Fails on invalid input. Engine errors are reported through the [`Order`].
 pub fn limit(body: Limit) -> Result<Order<Signed>, Refusal> {
     let limit = Amount::new(body.limit_minor).map_err(Refusal::input)?;
     if limit.is_zero() {
@@ -370,7 +374,7 @@ pub fn limit(body: Limit) -> Result<Order<Signed>, Refusal> {
     }))
 }
 
-/// The payments that this device has made for a request, newest first.
+/// Returns the IDs of this device's payments of a request, newest first.
 fn payments_of(engine: &Engine, shelf: &dyn Shelf, request: RequestId) -> Vec<Hash> {
     let is_it = |view: &&PaymentView| {
         view.outgoing
@@ -386,7 +390,7 @@ fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Ref
     engine.payment(&id, shelf).map(|it| whole(engine, shelf, it)).ok_or_else(missing)
 }
 
-/// One payment as a row of the history.
+/// Converts a payment to its API representation.
 fn row(view: &PaymentView) -> Payment {
     let (unsure, carried_by) = match view.sureness {
         PaymentAssurance::Unsure => (true, None),
@@ -411,7 +415,8 @@ fn row(view: &PaymentView) -> Payment {
         counterparty: view.party.filter(|_| !view.is_recall).map(|party| party.to_string()),
         name: view.name.clone(),
         memo: view.memo.clone(),
-        // The payer's clock must not decide on which day the payee files a sale.
+        // Use the arrival time for incoming payments, so that the payer's clock cannot set the date
+        // of a sale.
         time: if view.outgoing { view.signed_at } else { view.first_at }.into(),
         claim_until: view.claim_until.into(),
         sequence: view.sequence,
@@ -439,7 +444,7 @@ fn amount(minor: Option<u64>) -> Result<Option<Amount>, Refusal> {
     minor.map(Amount::new).transpose().map_err(Refusal::input)
 }
 
-/// What a payment is for.
+/// Validates a payment's memo.
 fn memo(text: String) -> Result<Text<MEMO_BYTES_MAX>, Refusal> {
     let fits =
         text.char_indices().take_while(|(at, it)| at + it.len_utf8() <= MEMO_BYTES_MAX).count();

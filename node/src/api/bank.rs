@@ -1,4 +1,4 @@
-//! Routes of a device that has joined a bank. The wallet page uses them; [`crate::bank`] answers.
+//! Wallet page routes that require a device to have joined a bank. [`crate::bank`] implements them.
 
 use super::described::Routes;
 use super::{ApiError, ApiState, App, Body};

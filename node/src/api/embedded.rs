@@ -16,7 +16,7 @@ use tower::ServiceExt;
 pub struct Embedded(Router);
 
 impl Embedded {
-    /// The API of `device`.
+    /// Creates the in-process API for `device`.
     pub fn new(device: Device) -> Self {
         Self(device_routes().router().with_state(Arc::new(ApiState::new(device))))
     }
@@ -24,7 +24,7 @@ impl Embedded {
     /// Handles a `POST` if there is a body, otherwise a `GET`.
     ///
     /// # Errors
-    /// As over HTTP.
+    /// Returns the same errors as the HTTP API.
     pub async fn call(&self, path: &str, body: Option<Value>) -> Result<Value, Problem> {
         Ok(self.relay(path, body).await?)
     }
@@ -32,7 +32,7 @@ impl Embedded {
     /// Like [`Self::call`], but keeps the details of the bank's errors.
     ///
     /// # Errors
-    /// As over HTTP.
+    /// Returns the same errors as the HTTP API.
     pub async fn relay(&self, path: &str, body: Option<Value>) -> Result<Value, RelayedProblem> {
         let request = match body {
             Some(body) => Request::post(path)

@@ -15,19 +15,20 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// Bodies up to here are read before anybody answers.
+/// Request bodies below this size, in bytes, are buffered before the handler runs.
 const SMALL_BYTES: usize = 64 * 1024;
 
-/// And come within that, as does every further part of a longer one: the slowest line is faster.
+/// Timeout for receiving a small body, or each [`SMALL_BYTES`] chunk of a larger one. Generous even
+/// for the slowest connections.
 const PART_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// The token of `Authorization: Bearer TOKEN`, however the scheme is written.
+/// Extracts the token from `Authorization: Bearer TOKEN`. The scheme is case-insensitive.
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
-/// Says with every refusal for want of a token what is wanted.
+/// Middleware that adds `WWW-Authenticate: Bearer` to every 401 response.
 pub async fn challenge(request: Request, next: Next) -> Response {
     add_challenge(next.run(request).await)
 }
@@ -41,9 +42,11 @@ pub fn add_challenge(mut response: Response) -> Response {
     response
 }
 
-/// Reads a small body whole. A server that answers while some of a request is unread closes the connection, and the
-/// client's next request on it fails. What breaks off in the middle is no request, however long it is, and whoever sends
-/// too slowly gives its place to others.
+/// Middleware that buffers a small request body before running the handler.
+///
+/// Responding before the body has been read closes the connection, which fails the client's next
+/// request on it. A body of any size that is truncated or arrives too slowly is rejected, which
+/// frees the connection slot.
 pub async fn read_whole(request: Request, next: Next) -> Response {
     with_whole_body(request, |request| next.run(request)).await
 }
@@ -60,7 +63,7 @@ pub async fn with_whole_body<F: Future<Output = Response>>(
             Err(refused) => refused.into_response(),
         };
     }
-    // One that does not say how long it is may be small.
+    // A body of unknown length may be small, so its first chunk is buffered too.
     let is_large = body.size_hint().lower() > SMALL_BYTES as u64;
     let (broken, why) = oneshot::channel();
     let answering = async {
@@ -76,7 +79,8 @@ pub async fn with_whole_body<F: Future<Output = Response>>(
     }
 }
 
-/// The parts of a body. Where one is missing nothing more comes, and `broken` is told why.
+/// Streams a body in chunks. If a chunk fails or times out, sends the error to `broken` and leaves
+/// the stream pending forever.
 fn in_time(
     body: Body,
     broken: oneshot::Sender<ApiError>,
@@ -104,7 +108,7 @@ async fn part_in_time(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, ApiError
     })
 }
 
-/// The next [`SMALL_BYTES`] of a body, or what is left of it.
+/// Reads at least [`SMALL_BYTES`] of a body, or the remainder if it is shorter.
 async fn part(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Error> {
     let mut part = Vec::new();
     while part.len() < SMALL_BYTES
@@ -115,7 +119,7 @@ async fn part(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Error> {
     Ok(part.into())
 }
 
-/// What is wrong with a body, without the words of the library that found it.
+/// Rewrites axum's body rejection message for API users, removing library-specific wording.
 pub fn in_words(refused: String) -> String {
     if refused.contains("length limit") {
         return "this is too large for one request: send it in parts".to_owned();
@@ -151,8 +155,8 @@ mod tests {
         }
     }
 
-    /// What is answered to a request that arrives in pieces, each so many seconds after the one before, and then no
-    /// further. Whoever sends it never hangs up: only the server ends the connection.
+    /// Sends a request body in `pieces`, each after its delay in seconds, and returns the raw
+    /// response. The client never closes the connection, so the server must.
     async fn answered(head: &str, pieces: &[(u64, Vec<u8>)]) -> String {
         let handler = post(|body: Bytes| async move { format!("{} bytes", body.len()) });
         let routes = Router::new().route("/", handler).layer(from_fn(read_whole));
@@ -165,7 +169,8 @@ mod tests {
             here.write_all(head.as_bytes()).await.unwrap();
             for (seconds, piece) in pieces {
                 sleep(Duration::from_secs(*seconds)).await;
-                // Whoever is refused meanwhile reads why.
+                // The write fails if the server has already rejected the request; the response is
+                // read below.
                 let _refused = here.write_all(piece).await;
             }
             here.read_to_string(&mut said).await.unwrap();
@@ -188,14 +193,14 @@ mod tests {
             ("content-length: 2", vec![(0, vec![b'x'])]),
             ("content-length: 99999", vec![(0, vec![b'x'; long])]),
             (chunked, vec![(0, chunk(long))]),
-            // Now and then a byte is nothing that a line of today needs.
+            // Trickling one byte every 20 seconds does not reset the timeout.
             (chunked, vec![(20, chunk(1)); 100]),
         ] {
             let said = answered(head, &pieces).await;
             assert!(said.starts_with("HTTP/1.1 408 "), "{head}: {said}");
             assert!(said.contains("application/problem+json"), "{head}: {said}");
         }
-        // A slow line has time for a long body.
+        // A long body on a slow connection succeeds, because the timeout applies per chunk.
         let mut pieces = vec![(20, chunk(SMALL_BYTES)); 10];
         pieces.push((0, b"0\r\n\r\n".to_vec()));
         let said = answered(&format!("connection: close\r\n{chunked}"), &pieces).await;
@@ -216,7 +221,7 @@ mod tests {
             stream.write_all(format!("{head}{body}").as_bytes()).await.unwrap();
             stream.shutdown().await.unwrap();
             let mut said = String::new();
-            // Whoever has hung up may get no answer at all.
+            // The read may fail, because the client has already shut down its side.
             let _hung_up = stream.read_to_string(&mut said).await;
             assert_eq!(said.contains("carried out"), done, "{body}: {said}");
         }

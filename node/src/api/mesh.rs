@@ -17,7 +17,7 @@ use hundi_transports::container;
 use std::net::SocketAddr;
 use std::time::UNIX_EPOCH;
 
-/// Items that are handed to the engine in one command.
+/// Maximum number of imported items passed to the engine in one command.
 const IMPORT_CHUNK: usize = hundi_engine::limits::PUBLISH_ITEMS_MAX;
 
 pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError> {
@@ -104,7 +104,7 @@ pub(super) async fn export(State(app): App) -> Result<File, ApiError> {
     Ok(File(file))
 }
 
-/// Each file follows its length, a little-endian `u64`.
+/// Exports all items as a series of files, each prefixed with its length as a little-endian `u64`.
 pub(super) async fn export_volumes(State(app): App) -> Result<File, ApiError> {
     let volumes = container::encode_volumes(&app.daemon.items().await?);
     let mut all = Vec::new();

@@ -6,7 +6,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use std::fmt::{self, Formatter};
 use std::marker::PhantomData;
 
-/// What was written as an object.
+/// Wrapper that deserialises `T` only from a map (a JSON object), never from an array.
 #[derive(Debug)]
 pub struct Object<T>(pub T);
 

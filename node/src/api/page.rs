@@ -21,18 +21,20 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// For how long a code opens the door.
+/// Lifetime of a single-use login code.
 const CODE_LASTS: Duration = Duration::from_secs(60);
-/// Codes that wait at a time, and pages that are let in until the device stops: more than anybody opens.
+/// Maximum number of unused login codes.
 const CODES_MAX: usize = 16;
+/// Maximum number of page sessions. Sessions last until the daemon stops or they are evicted.
 const PAGES_MAX: usize = 1_024;
 
-/// Only village boxes are contacted besides the daemon, and no site but the one named behind it may frame the page.
+/// Content Security Policy. The page may connect only to the daemon and to village hubs. The origin
+/// allowed to frame the page is appended at run time.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' blob:; \
     connect-src 'self' ws://*:4250; manifest-src 'self'; media-src 'self' blob:; base-uri 'none'; form-action 'none'; \
     frame-ancestors ";
 
-/// Who may come in.
+/// Login codes, session tokens and Content Security Policy of the wallet page.
 #[derive(Debug)]
 pub(super) struct PageAuth {
     address: SocketAddr,
@@ -56,19 +58,19 @@ impl PageAuth {
         self.inside.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether a page has this token.
+    /// Returns whether `token` is the hash of a page's session token.
     pub(super) fn knows(&self, token: &blake3::Hash) -> bool {
         self.inside().pages.contains(token.as_bytes())
     }
 
-    /// Takes a code, good once; returns whether there is one.
+    /// Consumes a single-use login code. Returns whether it existed and had not expired.
     fn take(&self, code: &str, now: Instant) -> bool {
         let code = *blake3::hash(code.as_bytes()).as_bytes();
         self.inside().codes.remove(&code).is_some_and(|until| now <= until)
     }
 }
 
-/// The page's files, which are no part of the API.
+/// Returns the routes for the page's static files, which are not in the OpenAPI document.
 pub(super) fn files() -> Router<Arc<ApiState>> {
     Router::new()
         .route(
@@ -78,7 +80,7 @@ pub(super) fn files() -> Router<Arc<ApiState>> {
         .route("/page/{*name}", get(part))
 }
 
-/// Makes a code for one page.
+/// Creates a single-use login code and returns the page URL that contains it.
 pub(super) async fn open(State(app): App) -> Result<Json<PageLink>, ApiError> {
     let code = fresh_token().map_err(ApiError::conflict)?;
     let mut inside = app.door.inside();

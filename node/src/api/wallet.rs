@@ -68,10 +68,10 @@ impl Driver for Routes<Arc<ApiState>> {
     }
 }
 
-/// What a path names.
+/// The route's path parameters, as name-value pairs.
 type PathParams = Path<Vec<(String, String)>>;
 
-/// Looks at the device, on its thread.
+/// Runs a read-only handler against the engine on the daemon's task.
 async fn seen<B: Send + 'static, A: Send + 'static>(
     daemon: &Daemon,
     mut named: Vec<(String, String)>,
@@ -157,7 +157,8 @@ async fn read_code(
     Ok(Json(app.daemon.ask(move |engine, shelf| hearing.tell(engine, shelf)).await?))
 }
 
-/// Looks for the payee where it says it is; the mesh brings the payment in any case.
+/// Dials the payee's addresses listed in the payment request. Best effort: the mesh relays the
+/// payment anyway.
 async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
     for hint in request.hints.iter() {
         let Ok(address) = hint.parse() else { continue };
@@ -167,7 +168,7 @@ async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
     }
 }
 
-/// Has the device do something, and tells what came of it when that is durable.
+/// Executes an order's engine commands and returns its result once they are durable.
 async fn carry_out<T: Send + 'static>(daemon: &Daemon, order: Order<T>) -> Result<T, ApiError> {
     let (commands, tell) = order.split();
     let mut last = None;

@@ -20,15 +20,16 @@ pub struct Pagination {
 pub struct StaleCursor(String);
 
 impl Pagination {
-    /// Whether no part was asked for.
+    /// Returns whether no pagination parameter is set, so the whole list is requested.
     pub fn is_all(&self) -> bool {
         self.after.is_none() && self.limit.is_none()
     }
 
-    /// The part of a list whose rows are told from each other by `key`, and the last of these while more follow.
+    /// Returns the requested page of `rows`, and the next cursor if more rows follow. `key` returns
+    /// a row's unique ID, which serves as the cursor.
     ///
     /// # Errors
-    /// See [`StaleCursor`].
+    /// Returns [`StaleCursor`] if no row matches the cursor.
     pub fn of<T>(
         &self,
         mut rows: Vec<T>,

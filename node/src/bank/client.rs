@@ -38,14 +38,14 @@ use tokio_util::either::Either;
 pub const UNREACHABLE: &str = "bank-unreachable";
 
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// An older idle connection may have been dropped silently by a mobile network.
+/// Maximum idle time of a pooled connection. A mobile network may silently drop older ones.
 const IDLE_MAX: Duration = Duration::from_secs(10);
-/// Well above the largest response, the groups module.
+/// Maximum response size, in bytes. Well above the largest response, `groups.wasm`.
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
-/// The bank derives the kind of device from this part of the user agent.
+/// Platform part of the `User-Agent` header, from which the bank derives the device type.
 const SYSTEM: &str = if cfg!(target_os = "android") { "Linux; Android" } else { "X11; Linux" };
 
-/// Trusts Mozilla's root certificates, and those in `SSL_CERT_FILE`.
+/// TLS connector that trusts Mozilla's root certificates and those in `SSL_CERT_FILE`.
 static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
     let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
     let file = std::env::var_os("SSL_CERT_FILE");
@@ -62,7 +62,8 @@ static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
 pub type Dialer =
     Arc<dyn Fn(String, u16) -> BoxFuture<'static, io::Result<TcpStream>> + Send + Sync>;
 
-/// Idle connections, with the wall-clock time of their last use: it advances during deep sleep.
+/// Idle connections and their last use. Uses wall-clock time, which keeps advancing during deep
+/// sleep.
 type Pool = Vec<(SystemTime, SendRequest<Body>)>;
 
 /// A client for one origin. Clones share their connections.
@@ -74,7 +75,7 @@ pub struct BankClient {
 }
 
 impl BankClient {
-    /// A client that uses the system's resolver and routes.
+    /// Creates a client that uses the system's resolver and routes.
     pub fn new(origin: String) -> Self {
         Self::with_dialer(origin, Arc::new(|host, port| Box::pin(Self::dial(host, port))))
     }
@@ -88,12 +89,12 @@ impl BankClient {
         Self::race(addresses, TcpStream::connect).await
     }
 
-    /// Connects to whichever address answers first, for a [`Dialer`] with its own resolver or
-    /// sockets. As in Happy Eyeballs (RFC 8305), address families alternate, and each attempt starts
-    /// 250 ms after the previous one, or as soon as one fails.
+    /// Connects to whichever address responds first, for a [`Dialer`] with its own resolver or
+    /// sockets. As in Happy Eyeballs (RFC 8305), address families alternate, and each attempt
+    /// starts 250 ms after the previous one, or as soon as one fails.
     ///
     /// # Errors
-    /// That of the last attempt to fail, or `NotFound` without addresses.
+    /// Returns the error of the last attempt to fail, or `NotFound` if `addresses` is empty.
     pub async fn race<F: Future<Output = io::Result<TcpStream>>>(
         addresses: Vec<SocketAddr>,
         attempt: impl FnMut(SocketAddr) -> F,
@@ -101,12 +102,12 @@ impl BankClient {
         happy_eyeballs::race(addresses, attempt).await
     }
 
-    /// A client that connects through `dialer`.
+    /// Creates a client that connects through `dialer`.
     pub fn with_dialer(origin: String, dialer: Dialer) -> Self {
         Self { origin, dialer, pool: Arc::default() }
     }
 
-    /// The bank's origin.
+    /// Returns the bank's origin URL.
     pub fn origin(&self) -> &str {
         &self.origin
     }

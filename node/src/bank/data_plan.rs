@@ -1,7 +1,8 @@
-//! Mobile data use: the owner's settings, and when the uplink is connected.
+//! Mobile data use: the owner's settings, and the schedule of the uplink (the WebSocket link to the
+//! bank).
 //!
-//! On a metered network the uplink stays open only while somebody is waiting on it. Otherwise it
-//! connects when there is work for the bank, and every half hour.
+//! On a metered network the uplink stays open only while a user is waiting on it. Otherwise it
+//! connects when there is data for the bank, and every half hour.
 
 use crate::daemon::Daemon;
 use hundi_api::mesh::{DataPlanChange, Metered};
@@ -13,19 +14,21 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
-/// The default budget for other people's payments, which serves about 200 neighbours.
+/// A phone's default daily data budget for relaying other people's payments. Enough for about 200
+/// neighbours.
 const PHONE_BYTES_PER_DAY: u32 = 700_000;
-/// The default of a box, which serves a village of 2,000 with room to spare.
+/// A village hub's default daily data budget. Ample for a village of 2,000.
 const BOX_BYTES_PER_DAY: u32 = 20_000_000;
-/// Seconds between connections without work.
+/// Interval between connections when there is nothing to send, in seconds.
 const CONNECT_EVERY_S: u32 = 30 * 60;
-/// Seconds between connections for other people's payments, so that each takes several along.
+/// Minimum interval between connections that only relay other people's payments, in seconds, so
+/// that each sends a batch.
 const CARRY_EVERY_S: u32 = 5 * 60;
-/// What such a connection is assumed to cost, with TLS and its packets' headers.
+/// Estimated overhead of one relay connection, in bytes, including TLS and TCP/IP headers.
 const CONNECTION_BYTES: u32 = 8_000;
-/// How long a wallet counts as open after it has asked for its status.
+/// How long the wallet counts as open after its last status request.
 const WALLET_OPEN: Duration = Duration::from_secs(60);
-/// Milliseconds of silence after which the bank has nothing more to say.
+/// Idle time, in milliseconds, after which the exchange with the bank is considered complete.
 const LINGER_MS: u64 = 2_000;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -51,7 +54,7 @@ impl DataPlan {
     }
 }
 
-/// What decides about the uplinks of a device and its delegate keys.
+/// Shared network state that determines when the uplinks of a device and its delegate keys connect.
 #[derive(Debug, Default)]
 pub(super) struct Connectivity {
     state: Mutex<State>,
@@ -64,7 +67,7 @@ pub(super) struct State {
     /// Whether the network is metered and whether the wallet is open, if the platform reports them.
     pub(super) platform: Option<(bool, bool)>,
     pub(super) wallet_seen: Option<Instant>,
-    /// Counts the requests to connect at once.
+    /// Number of requests for an immediate sync so far.
     pub(super) sync_requests: u64,
 }
 
@@ -77,7 +80,7 @@ impl State {
         }
     }
 
-    /// Whether the uplink stays open even without work.
+    /// Returns whether the uplink should stay open even when idle.
     pub(super) fn holds(&self) -> bool {
         let was_seen = || self.wallet_seen.is_some_and(|at| at.elapsed() < WALLET_OPEN);
         !self.is_metered()
@@ -105,13 +108,14 @@ impl Connectivity {
 pub(super) struct Schedule<'a> {
     daemon: &'a Daemon,
     connectivity: &'a Connectivity,
-    /// The budget that the engine was last given.
+    /// The daily data budget last sent to the engine.
     budget: Option<Option<u32>>,
-    /// When the last connection was idle, in Unix seconds, and the requests that it has served.
+    /// Set when a connection closes as idle: when it went idle (Unix seconds), and the value of
+    /// `sync_requests` at closing.
     served: Option<(u32, u64)>,
 }
 
-/// The engine's and the owner's side of that decision.
+/// Snapshot of the engine state and user settings that drive the schedule.
 struct Reading {
     holds: bool,
     demand: Option<UplinkDemand>,
@@ -124,7 +128,8 @@ impl<'a> Schedule<'a> {
         Self { daemon, connectivity, budget: None, served: None }
     }
 
-    /// Keeps the engine's budget current, and reads the state. None once the daemon has stopped.
+    /// Sends any budget change to the engine and takes a snapshot. Returns `None` if the daemon has
+    /// stopped.
     async fn read(&mut self) -> Option<Reading> {
         let (state, now) = (self.connectivity.state(), self.daemon.clock().now_s());
         let is_box = self.daemon.is_box();
@@ -146,10 +151,10 @@ impl<'a> Schedule<'a> {
         drop(tokio::time::timeout(POLL_INTERVAL, self.connectivity.changed.notified()).await);
     }
 
-    /// Returns when the uplink should connect.
+    /// Waits until the uplink should connect.
     pub(super) async fn needed(&mut self) {
         while let Some(reading) = self.read().await {
-            // Whatever ends the rest, the need lasts until a connection has served it.
+            // `served` stays cleared until a connection completes, so failed attempts are retried.
             let Some((at, requests)) = self.served.take().filter(|_| !reading.holds) else {
                 return;
             };
@@ -157,7 +162,7 @@ impl<'a> Schedule<'a> {
             match reading.demand {
                 _ if since >= CONNECT_EVERY_S || requests != reading.sync_requests => return,
                 Some(UplinkDemand::Others) if since >= CARRY_EVERY_S => {
-                    // A stopped daemon needs no budget.
+                    // Ignore the error: a stopped daemon needs no budget accounting.
                     let _ = self.daemon.control(Control::Charge { bytes: CONNECTION_BYTES }).await;
                     return;
                 }
@@ -170,7 +175,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Returns when an open uplink should close.
+    /// Waits until an open uplink is idle and should close.
     pub(super) async fn idle(&mut self) {
         while let Some(Reading { demand, idle_since_ms, sync_requests, .. }) = self.read().await {
             let now_ms = self.daemon.clock().now_ms();
@@ -178,7 +183,8 @@ impl<'a> Schedule<'a> {
                 idle_since_ms.filter(|since| now_ms.abs_diff(*since) >= LINGER_MS)
                 && demand.is_none_or(|demand| demand == UplinkDemand::Others)
             {
-                // Not the present time: a link that the device has slept through has served nothing since.
+                // Record when the link went idle, not the current time: the device may have slept
+                // since.
                 self.served =
                     Some((u32::try_from(since_ms / 1_000).unwrap_or(u32::MAX), sync_requests));
                 return;
@@ -203,7 +209,8 @@ fn has_mobile_route() -> bool {
     })
 }
 
-/// The interface of the default route with the lowest metric, from the text of `/proc/net/route`.
+/// Returns the interface of the default route with the lowest metric, given the text of
+/// `/proc/net/route`.
 fn default_interface(routes: &str) -> Option<&str> {
     let rows =
         routes.lines().filter_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
@@ -240,7 +247,7 @@ mod tests {
     fn metered_uplink_is_held_only_for_a_reason() {
         let closed = State { platform: Some((true, false)), ..State::default() };
         assert!(!closed.holds());
-        // A page that keeps polling behind a dark screen does not count.
+        // Polling by the page does not count if the platform reports that the wallet is off screen.
         assert!(!State { wallet_seen: Some(Instant::now()), ..closed }.holds());
         assert!(State { platform: Some((true, true)), ..closed }.holds());
         assert!(State { platform: Some((false, false)), ..closed }.holds());

@@ -28,13 +28,13 @@ use tokio::task::JoinHandle;
 const SLOTS_MAX: usize = 32;
 const SLOT_DIGITS: usize = 16;
 const INDEX_CACHE_BYTES: u64 = 1 << 20;
-/// A scope of one author: the node relays nothing.
+/// Narrows the replication scope to a single author, so the node relays nothing.
 const SCOPE_BITS: u8 = 64;
 /// The resources below `/v1/` that a delegate key serves.
 const RESOURCES: [&str; 8] =
     ["join", "phone", "balance", "history", "payments", "codes", "recall", "close"];
 
-/// The body of `POST /v1/delegate-key`: a wallet request, and the key that answers it.
+/// Body of `POST /v1/delegate-key`: a wallet request, and the slot of the key that handles it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Request {
@@ -70,7 +70,8 @@ impl DelegateKeys {
         keys
     }
 
-    /// Replaces all connections. If a key is just starting, their own retries do that instead.
+    /// Reconnects all running keys. Skipped while a key is starting; their own retries then
+    /// reconnect them.
     pub(super) fn reconnect(&self) {
         if let Ok(running) = self.running.try_lock() {
             running.values().for_each(|node| node.bank.reconnect());
@@ -125,7 +126,8 @@ impl DelegateKeys {
 
     fn create(&self, slot: &str) -> anyhow::Result<Home> {
         let dir = self.root().join(slot);
-        // Left by an interrupted attempt. Without a genesis file, its key has never signed.
+        // Remove leftovers of an interrupted attempt. This is safe: without a genesis file, the key
+        // has never signed.
         drop(fs::remove_dir_all(&dir));
         anyhow::ensure!(self.slots().len() < SLOTS_MAX, "too many delegate keys: forget one first");
         let mut salt = [0; 32];
@@ -182,7 +184,8 @@ impl DelegateKeys {
         let mut running = self.running.lock().await;
         running.remove(slot);
         node.bank.daemon.stop().await;
-        // One atomic step: a key without its store could sign a sequence number twice.
+        // Rename first, so that deletion is atomic: a key without its store could sign a sequence
+        // number twice.
         let trash = self.root().join("trash");
         drop(fs::remove_dir_all(&trash));
         fs::rename(self.root().join(slot), &trash).map_err(Refusal::conflict)?;

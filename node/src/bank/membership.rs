@@ -1,4 +1,5 @@
-//! A device's stored relationship with its bank (`bank.json`), and the requests that change it.
+//! A device's persisted enrolment and settings for its bank (`bank.json`), and the requests that
+//! change them.
 
 use super::BankClient;
 use super::RelayedProblem;
@@ -20,7 +21,8 @@ use std::io::ErrorKind;
 use std::sync::{Mutex, PoisonError};
 
 const FILE: &str = "bank.json";
-/// A slower response spans a sleep or a change of the clock, and is no measurement.
+/// Maximum round-trip time of a usable clock sync, in milliseconds. A slower one spans a sleep or a
+/// clock change.
 const ROUND_TRIP_MS_MAX: u64 = 30_000;
 
 /// The contents of `bank.json`. Fields may be added, with defaults.
@@ -33,7 +35,7 @@ pub(super) struct Stored {
     /// Names of the village boxes to connect to.
     pub(super) boxes: Vec<String>,
     page_port: Option<u16>,
-    /// The payee that each bound voucher was signed over to, by voucher number.
+    /// The payee that each voucher has been signed over to, by voucher number.
     vouchers: BTreeMap<String, String>,
     #[serde(default)]
     pub(super) data_plan: DataPlan,
@@ -64,19 +66,20 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// The origin of the bank that the device in `home` has joined, if any.
+    /// Returns the origin of the bank that the device in `home` has joined, if any.
     ///
     /// # Errors
-    /// When `bank.json` is unreadable.
+    /// Fails if `bank.json` is unreadable.
     pub fn origin(home: &Home) -> Result<Option<String>, HomeError> {
         let enrolment = Stored::read(home)?.map(|stored| stored.enrolment);
         Ok(enrolment.filter(|it| it.joined).map(|it| it.origin))
     }
 
-    /// Loads the stored state. The client's origin replaces the stored one, so a bank can move.
+    /// Loads the stored state. The client's origin replaces the stored one, so a bank can change
+    /// its address.
     ///
     /// # Errors
-    /// When `bank.json` or the genesis file is unreadable.
+    /// Fails if `bank.json` or the genesis file is unreadable.
     pub fn open(home: Home, keys: Keys, client: BankClient) -> Result<Self, HomeError> {
         let mut stored = Stored::read(&home)?.unwrap_or(Stored {
             enrolment: Enrolment::new(String::new()),
@@ -104,7 +107,8 @@ impl Membership {
         self.clock.clone()
     }
 
-    /// The verification digits, until the bank's staff have confirmed them.
+    /// Returns the enrolment verification digits, or `None` once the bank's staff have confirmed
+    /// them.
     pub fn digits(&self) -> Option<String> {
         self.stored().enrolment.digits(self.network, &self.keys)
     }
@@ -115,10 +119,10 @@ impl Membership {
         self.stored().page_port
     }
 
-    /// Records the page's port.
+    /// Persists the wallet page's port.
     ///
     /// # Errors
-    /// When it cannot be stored.
+    /// Fails if `bank.json` cannot be written.
     pub fn set_page_port(&self, port: u16) -> Result<(), Problem> {
         self.update(|stored| stored.page_port = Some(port))
     }
@@ -127,13 +131,13 @@ impl Membership {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Applies a change once it is durable.
+    /// Persists a change to `bank.json`, then applies it in memory.
     pub(super) fn update(&self, change: impl FnOnce(&mut Stored)) -> Result<(), Problem> {
         let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
         let mut changed = stored.clone();
         change(&mut changed);
         let bytes = json!(changed).to_string();
-        // Compared with the file, whose origin may differ from the one in memory.
+        // Compare with the file rather than with memory, because the stored origin may differ.
         if std::fs::read(self.home.dir().join(FILE)).ok().as_deref() != Some(bytes.as_bytes()) {
             self.home.replace(FILE, bytes.as_bytes()).map_err(Refusal::conflict)?;
         }
@@ -142,16 +146,17 @@ impl Membership {
         Ok(())
     }
 
-    /// Redeems an invitation; without one, polls for the confirmation of the last.
+    /// Redeems an invitation. With `None`, polls for the confirmation of the previous one.
     ///
     /// # Errors
-    /// When the bank refuses or is unreachable. Repeating the call is safe.
+    /// Fails if the bank rejects the request or is unreachable. Retrying is safe.
     pub async fn join(&self, invitation: Option<Invitation>) -> Result<Joined, Problem> {
         let mut enrolment = self.stored().enrolment;
         enrolment.invitation = invitation.or(enrolment.invitation);
         let body = json!(enrolment.join_request(self.network, &self.keys)?);
         if !enrolment.joined {
-            // If the response is lost, the invitation is used up and only this device can retry it.
+            // Persist the invitation first: if the response is lost, it is used up and only this
+            // device can retry it.
             self.update(|stored| stored.enrolment.invitation = enrolment.invitation)?;
         }
         let joined: Joined = self.client.send(BankRequest::new("/v1/join", Some(body))).await?;
@@ -163,16 +168,16 @@ impl Membership {
     /// Joins without an invitation, for a device whose keys the bank has already enrolled.
     ///
     /// # Errors
-    /// When the bank does not know the device or is unreachable.
+    /// Fails if the bank has not enrolled the device or is unreachable.
     pub async fn join_enrolled(&self) -> Result<(), Problem> {
         self.request("/v1/account", &Value::Null).await?;
         self.update(|stored| _ = stored.enrolment.record_joined(true))
     }
 
-    /// Corrects the clock to the bank's.
+    /// Measures and applies the offset between the system clock and the bank's clock.
     ///
     /// # Errors
-    /// When the bank is unreachable, or another bank answers.
+    /// Fails if the bank is unreachable, or a different bank responds.
     pub async fn sync_clock(&self) -> Result<(), Problem> {
         let sent_ms = Clock::system_ms();
         let bank = self.client.bank().await?;
@@ -194,7 +199,8 @@ impl Membership {
         Ok(())
     }
 
-    /// Applies an offset even if it cannot be stored: a full disk must not keep payments from the bank.
+    /// Applies a clock offset even if it cannot be persisted: a full disk must not stop payments
+    /// from reaching the bank.
     pub(super) fn set_clock_offset(&self, ahead_ms: i64, setting: Option<Setting>) {
         let change = |stored: &mut Stored| {
             stored.clock_ahead_ms = ahead_ms;
@@ -207,8 +213,9 @@ impl Membership {
         }
     }
 
-    /// Records whom a bound voucher is signed over to, before the signature is released. A second
-    /// payee would prove a double spend, and a browser's storage is not durable enough to prevent it.
+    /// Persists the payee that a voucher is signed over to, before the signature is released.
+    /// Signing it over to a second payee would be a provable double spend, and browser storage is
+    /// not durable enough to prevent that.
     pub(super) fn record_claim(&self, claim: &Value) -> Result<(), Problem> {
         let [number, payee] = ["number", "payee"].map(|it| claim[it].as_str().unwrap_or_default());
         self.update(|stored| _ = stored.vouchers.entry(number.into()).or_insert(payee.into()))?;
@@ -229,7 +236,8 @@ impl Membership {
         let request = || online::request(route, body, |about| self.sign(about));
         let offset = self.stored().clock_ahead_ms;
         let mut response: Result<Value, _> = self.client.relay(request()?).await;
-        // A signature looks expired if the owner has just changed the clock.
+        // A signature may be rejected as expired if the system clock has just changed: resync and
+        // retry once.
         if response.as_ref().is_err_and(|it| it.problem.status == 401)
             && self.sync_clock().await.is_ok()
             && self.stored().clock_ahead_ms != offset
@@ -247,7 +255,7 @@ impl Membership {
         response
     }
 
-    /// Asks the bank for the account's village, with the smallest response that names it.
+    /// Fetches the village assigned to the account, using the query with the smallest response.
     pub(super) async fn refresh_village(&self) -> Result<(), RelayedProblem> {
         let body = json!({ "about": format!("credits_since={}", u32::MAX) });
         self.request("/v1/account", &body).await.map(drop)

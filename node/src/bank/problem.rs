@@ -5,10 +5,10 @@ use hundi_service::Refusal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// A problem with the members that only the bank sets.
+/// An error body (RFC 9457 problem details), with the optional fields that the bank adds.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct RelayedProblem {
-    /// The members that all problems have.
+    /// The fields common to all error bodies.
     #[serde(flatten)]
     pub problem: Problem,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -4,9 +4,10 @@ use nix::sys::time::TimeValLike;
 use nix::time::ClockId;
 use serde::{Deserialize, Serialize};
 
-/// After this much sleep a keep-alive is overdue, and the peer has probably closed the link.
+/// Sleep longer than this, in seconds, misses a keep-alive, so the peer has probably closed the
+/// link.
 const SLEEP_S_MAX: i64 = 50;
-/// Smaller corrections of the system clock do not matter.
+/// Largest change of the system clock that is ignored, in seconds.
 const STEP_S_MAX: i64 = 30;
 
 /// Two differences between the kernel's clocks, constant unless the device sleeps or its clock is set.
@@ -33,7 +34,7 @@ impl Reading {
         Self { slept_s: uptime - awake, booted_at_s: wall - uptime }
     }
 
-    /// Reports a jump once. Short sleeps add up.
+    /// Compares with a new reading and reports each jump once. Short sleeps accumulate.
     pub(super) fn advance(&mut self, now: Self) -> Option<Jump> {
         let is_set = (now.booted_at_s - self.booted_at_s).abs() > STEP_S_MAX;
         let has_slept = now.slept_s - self.slept_s > SLEEP_S_MAX;
@@ -44,8 +45,8 @@ impl Reading {
     }
 }
 
-/// The clock setting for which an offset was measured. It is stored with the offset, to detect a
-/// change of the clock while the daemon was stopped.
+/// Snapshot of the system clock when an offset was measured. It is stored with the offset, to
+/// detect a clock change while the daemon was stopped.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Setting {
     boot_id: Option<String>,

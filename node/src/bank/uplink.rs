@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 
 const RETRY_MIN: Duration = Duration::from_millis(500);
 const RETRY_MAX: Duration = Duration::from_secs(10);
-/// The same while nobody waits and each attempt costs data.
+/// Maximum backoff on a metered network while no user is waiting, since each attempt costs data.
 const METERED_RETRY_MAX: Duration = Duration::from_secs(120);
 
 /// Controls the task of one link. Dropping it closes the link.
@@ -27,7 +27,7 @@ pub(super) struct Uplink {
 #[derive(Default)]
 struct Rest {
     is_resting: AtomicBool,
-    /// The rest is over, and the first connection since has not ended or failed.
+    /// Set during the first connection after an idle close, until it ends or fails.
     is_waking: AtomicBool,
     /// A connection is being made, or is up.
     is_active: AtomicBool,
@@ -77,7 +77,7 @@ async fn run(
         Remote::Box(name) => BankClient::new(format!("http://{}:{}", name.host(), near::PORT)),
     };
     let (mut retry, mut last_failure) = (RETRY_MIN, String::new());
-    // A box is on the local network, which costs nothing.
+    // Only the bank link follows the data-saving schedule; a hub is on the free local network.
     let mut schedule = (remote == Remote::Bank).then(|| Schedule::new(&daemon, &connectivity));
     loop {
         if let Some(schedule) = &mut schedule {
@@ -88,10 +88,11 @@ async fn run(
         }
         rest.is_waking.store(rest.is_resting.swap(false, Ordering::Relaxed), Ordering::Relaxed);
         rest.is_active.store(true, Ordering::Relaxed);
-        // A copy, so that the signal also ends the backoff below.
+        // Use a clone of the receiver, so that the same signal also ends the backoff below.
         let mut interrupt = signal.clone();
         let open = async {
-            // On a clock that is days ahead, the first session would close the limit as expired.
+            // Sync the clock first: if it were days ahead, the first session would close the
+            // offline limit as expired.
             if remote == Remote::Bank {
                 membership.sync_clock().await?;
             }

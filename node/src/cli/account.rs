@@ -17,13 +17,13 @@ use std::time::Duration;
 use ureq::http::Response;
 use ureq::{Agent, Body};
 
-/// Lines that people read; programs get all.
+/// Maximum number of transactions in the text output. The JSON output includes all.
 const SHOWN: usize = 20;
-/// Letters of a line's last column, so that it fits into a terminal.
+/// Maximum width of a text column, in characters, so that a line fits in a terminal.
 const WHO_MAX: usize = 34;
-/// Letters of anything else that the other end says.
+/// Maximum length, in characters, of any other text from the server that is printed.
 pub(super) const TEXT_MAX: usize = 500;
-/// How long the bank's answer is waited for.
+/// Timeout for a request to the bank.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure> {
@@ -41,7 +41,7 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
         let other = format!("{name} at {origin} is not the bank of this device");
         return Err(Failure::usage(anyhow!(other)));
     }
-    // The clock of this machine may be wrong.
+    // Sign with the bank's time, because the local clock may be wrong.
     let at = told.now_ms / 1_000;
     let question = Enrolment::new(origin.clone()).sign_query(network, &keys, at, None);
     let asked = agent.post(format!("{origin}/v1/account")).send_json(&question);
@@ -49,7 +49,8 @@ pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure
     Ok(Report::answered(render(&account, at)?, &account))
 }
 
-/// The bank's address in whatever somebody has copied: also that of one of its pages, or only its name.
+/// Extracts the bank's origin from pasted text: an origin, the URL of any of its pages, or a bare
+/// host name.
 pub(super) fn address(text: &str) -> Result<String, Failure> {
     let text = pasted(text);
     let (scheme, rest) = text.split_once("://").unwrap_or(("https", text));
@@ -64,7 +65,7 @@ pub(super) fn address(text: &str) -> Result<String, Failure> {
 fn agent(origin: &str) -> Agent {
     let config = Agent::config_builder().http_status_as_error(false);
     let config = config.timeout_global(Some(PATIENCE));
-    // No proxy reaches a bank on this machine.
+    // Bypass proxies for a bank on localhost, which they cannot reach.
     let host = origin.split_once("://").map_or(origin, |(_, host)| host);
     let is_here = ["localhost", "127.", "[::1]"].iter().any(|it| host.starts_with(it));
     if is_here { config.proxy(None).build().into() } else { config.build().into() }
@@ -81,16 +82,18 @@ fn answer<T: DeserializeOwned>(
     }
     let refused: Problem =
         answered.body_mut().read_json().with_context(silent).map_err(Failure::lacks)?;
-    // A device signs for the address that it is asked at.
+    // Include the origin in the error: the signature covers it, so a wrong address causes a
+    // rejection.
     Err(Failure::refused(anyhow!("{} (requested from {origin})", plain(&refused.detail, TEXT_MAX))))
 }
 
-/// What a terminal shows and does not obey: somebody else may answer at an address that was typed wrongly.
+/// Removes control characters and truncates untrusted text for terminal output. A mistyped address
+/// may reach a hostile server.
 pub(super) fn plain(text: &str, letters: usize) -> String {
     text.chars().filter(|it| !it.is_control()).take(letters).collect()
 }
 
-/// `now` is by the bank's clock, Unix seconds.
+/// Formats the account as text. `now` is the bank's time, in Unix seconds.
 fn render(account: &Account, now: u64) -> Result<String, Failure> {
     let currency = parse_currency(&account.currency).map_err(Failure::lacks)?;
     let reserved = account.devices.iter().map(|it| it.reserved_minor);

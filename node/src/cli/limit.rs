@@ -9,7 +9,7 @@ use hundi_node::duration::in_words;
 use hundi_node::money::show;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// How long the bank's answer is waited for: it comes at once if the bank is in reach.
+/// How long to wait for the bank's decision. A reachable bank responds immediately.
 const WAIT: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -23,7 +23,7 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
     let Some(amount) = amount else {
         let history: History = client.get("/v1/history")?;
         let last = history.payments.iter().find(|it| it.asked_minor.is_some());
-        // Since then it may have been allowed all the same.
+        // Ignore an old rejection if the requested limit has since been granted.
         let last = last.filter(|it| it.asked_minor > Some(balance.granted_minor));
         let refused = last.and_then(|it| it.reason.as_ref()).filter(|_| !balance.ended);
         let refused = refused.map(|why| format!("your bank's last answer: {why}\n"));
@@ -75,7 +75,7 @@ fn render(balance: &Balance, currency: Currency) -> String {
     shown
 }
 
-/// For how long payees accept, in words; and what to do when they do not.
+/// Describes when the offline limit expires, or what to do if there is none.
 pub(super) fn until(balance: &Balance) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     match balance.expiry.map(|expiry| expiry.saturating_sub(now)) {

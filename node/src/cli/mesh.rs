@@ -80,7 +80,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
 pub(super) fn export(client: &Client, file: &Path) -> Result<Report, Failure> {
     let mut all = Vec::new();
     let volumes = match client.patient().download("/v1/export/volumes", &mut all) {
-        // A daemon of an earlier release.
+        // Older daemons lack the `/v1/export/volumes` route.
         Err(ClientError::Refused { status: 404, .. }) => {
             all = client.read("/v1/export")?;
             vec![all.as_slice()]
@@ -150,7 +150,7 @@ mod tests {
     fn truncated_export_is_detected() {
         let all = [&3_u64.to_le_bytes()[..], b"abc", &2_u64.to_le_bytes(), b"de"].concat();
         assert_eq!(split_volumes(&all), Some(vec![&b"abc"[..], b"de"]));
-        // A cut between two volumes shows as a short HTTP body instead.
+        // Skip the boundary between two volumes: truncation there is detected as a short HTTP body.
         for end in (1..all.len()).filter(|end| *end != 11) {
             assert_eq!(split_volumes(&all[..end]), None, "{end}");
         }

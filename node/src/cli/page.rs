@@ -6,7 +6,7 @@ use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use std::process::{Command, Stdio};
 
-/// What opens an address in the browser that somebody likes.
+/// Program that opens a URL in the user's default browser.
 const OPENER: &str = "xdg-open";
 
 pub(super) fn page(client: &Client, in_browser: bool) -> Result<Report, Failure> {

@@ -39,7 +39,8 @@ pub(super) struct RunArgs {
     framed_by: Option<String>,
 }
 
-/// Links that a device serves at once: a market square has some dozens of phones. A box serves all that an engine can.
+/// Maximum simultaneous peer links of an ordinary device, enough for a market with a few dozen
+/// phones. A village hub uses the engine's maximum.
 const LINKS: usize = 64;
 
 pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
@@ -137,7 +138,7 @@ async fn open_for_phones(address: SocketAddr) -> Result<TcpListener, Failure> {
     Ok(listener)
 }
 
-/// The daemon ended of itself: only a failed store does that.
+/// Converts an unexpected exit of the daemon, normally caused by a store failure, into a CLI error.
 fn stopped_failure(
     stopped: Result<Result<(), hundi_node::daemon::StoreFailed>, tokio::task::JoinError>,
 ) -> Failure {

@@ -14,7 +14,7 @@ use serde_json::json;
 use std::path::{Path, PathBuf};
 
 const PAPER: &str = include_str!("box.html");
-/// Characters of the shortest password that a Wi-Fi can have.
+/// Minimum length of a WPA password, in characters.
 const PASSWORD_MIN: usize = 8;
 
 /// Options for `box`.
@@ -115,7 +115,7 @@ fn write_paper(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failur
     replace_private(file, fill(PAPER, &marks).as_bytes()).map_err(Failure::lacks)
 }
 
-/// What the camera of a phone takes for a Wi-Fi.
+/// Returns the `WIFI:` QR code payload that lets a phone's camera join a network.
 fn wifi_code(name: &str, password: &str) -> String {
     let escaped = |text: &str| -> String {
         let letter = |it: char| "\\;,:\"".contains(it).then_some('\\').into_iter().chain([it]);

@@ -13,16 +13,16 @@ use hundi_node::duration;
 use hundi_node::money::{self, ParseMoneyError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// How long the payee's answer is waited for, unless somebody says otherwise or it is looked for.
+/// Default wait for the payee's receipt, when there is no `--wait` and no Bluetooth search.
 const WAIT: Duration = Duration::from_secs(2);
 
-/// For how long the same refund once more is taken for the one that had no answer.
+/// Period in which an identical refund is treated as an accidental retry and rejected.
 const SAME_REFUND: Duration = Duration::from_secs(600);
 
-/// How the hint of a payee begins that can be reached by Bluetooth.
+/// Prefix of a payment request's hint that the payee is reachable over Bluetooth.
 const BLE_HINT: &str = "ble:";
 
-/// What somebody asks for.
+/// Options of the `request` command.
 pub(super) struct RequestOptions {
     pub(super) amount: Option<String>,
     pub(super) currency: Option<String>,
@@ -108,8 +108,9 @@ pub(super) fn pay(
     Ok(Report { exit, ..Report::answered(shown, &row) })
 }
 
-/// The currency of a request, and whether its payee can be reached by Bluetooth. A link of a phone's page, and whatever
-/// else people paste, is read by the device, which knows its network.
+/// Returns a payment request's currency, and whether its payee is reachable over Bluetooth. Web
+/// wallet links and other pasted forms are decoded by the daemon, because that requires the network
+/// ID.
 fn read(client: &Client, uri: &str) -> Result<(Currency, bool), Failure> {
     match PaymentRequest::parse(uri) {
         Ok(request) => {
@@ -124,13 +125,13 @@ fn read(client: &Client, uri: &str) -> Result<(Currency, bool), Failure> {
     }
 }
 
-/// Whether the payee has yet to answer.
+/// Returns whether a payment in this state still awaits the payee's receipt.
 fn is_open(state: &str) -> bool {
     matches!(state, "signed" | "delivered")
 }
 
 fn await_receipt(client: &Client, id: &str, wait: Duration) -> Result<Payment, Failure> {
-    // One that is too long to count means for ever.
+    // A wait that overflows `Instant` means no timeout.
     let until = Instant::now().checked_add(wait);
     loop {
         let row: Payment = client.get(&format!("/v1/payments/{id}"))?;
@@ -152,7 +153,7 @@ pub(super) fn refund(
     let minor = amount.map(|amount| parse(amount, currency)).transpose()?;
     let before = original.returned_minor;
     if before > 0 && !again {
-        // Whoever got no answer types the same once more, and means it once.
+        // A user who saw no response may repeat the command, so reject a recent identical refund.
         let history: History = client.get("/v1/history")?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let since = now.saturating_sub(SAME_REFUND).as_secs();
@@ -220,7 +221,7 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
     let history: History = client.get("/v1/history")?;
     let mut shown = String::new();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    // What the device signs by itself to renew its limit is nobody's payment.
+    // Hide the entries that the device signs automatically to renew its offline limit.
     for row in history.payments.iter().filter(|row| row.asked_minor != Some(0)) {
         let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
         let direction = if row.direction == "in" { "from" } else { "to" };
@@ -232,7 +233,8 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
         shown.push_str(&format!(
             "{:>14} {currency}  {:<10}{} {about}\n  {}\n  {} ago{}\n",
             money::show_number(row.asked_minor.unwrap_or(row.amount_minor), currency),
-            // The bank has heard a wish: that is no promise.
+            // For a limit request, "settled" means only that the bank processed it, not that it was
+            // granted.
             if row.asked_minor.is_some() && row.state == "settled" {
                 "processed"
             } else {

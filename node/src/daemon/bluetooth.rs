@@ -8,63 +8,65 @@ use hundi_transports::channel::LinkKey;
 use thiserror::Error;
 use tokio::sync::{mpsc, watch};
 
-/// How long a payee nearby is looked for; then its payer is told to pay again to resume.
+/// Duration of a Bluetooth search for the payee, in seconds. After that, the payer must retry the
+/// payment to search again.
 pub const SEARCH_S: u64 = 30;
-/// What waits for the transport's task, which takes everything at once: people do not ask faster.
+/// Capacity of the Bluetooth command queue. Commands come from user actions and are handled
+/// immediately, so it can be small.
 const ASKS_MAX: usize = 64;
 
-/// How a daemon uses Bluetooth.
+/// Bluetooth configuration of a daemon.
 #[derive(Clone, Debug, Default)]
 pub struct Bluetooth {
-    /// The adapter, as BlueZ names it (`hci0`); none takes the first one.
+    /// The adapter's BlueZ name, such as `hci0`. `None` selects the first adapter.
     pub adapter: Option<String>,
-    /// Whether to do without L2CAP channels.
+    /// Whether to use only GATT, without L2CAP channels.
     pub gatt_only: bool,
 }
 
-/// How the adapter is.
+/// State of the Bluetooth adapter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Adapter {
-    /// Not known yet.
+    /// The adapter is still being initialised.
     Starting,
-    /// In use.
+    /// The adapter is in use.
     On {
-        /// Its name.
+        /// The adapter's name.
         name: String,
-        /// The number (PSM) of its L2CAP channel.
+        /// Protocol/service multiplexer (PSM) of the adapter's L2CAP channel.
         psm: Option<u16>,
     },
-    /// Not to be had at present. It is tried again by itself.
+    /// The adapter is unavailable. The transport retries automatically.
     Off(ble::AdapterError),
 }
 
-/// Why no session can be shown.
+/// Error creating a Bluetooth session for a payment request.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum NoBluetooth {
-    /// It was not asked for.
+    /// Bluetooth is disabled on this daemon.
     #[error("this device runs without Bluetooth: start it with `run --ble`")]
     NotStarted,
-    /// It has not found its adapter yet.
+    /// The adapter is still being initialised.
     #[error("Bluetooth is still starting: try again in a moment")]
     Starting,
-    /// There is no adapter.
+    /// No adapter is available.
     #[error(transparent)]
     Off(#[from] ble::AdapterError),
-    /// The system gives no randomness.
+    /// The system's random number generator failed.
     #[error("the system's random source failed")]
     NoRandomness,
 }
 
-/// A session for one payment request: what its hint says, and the key that only the payee has.
+/// A Bluetooth session for one payment request: its public parameters and the payee's private key.
 #[derive(Clone, Debug)]
 pub struct Invitation {
-    /// What the payer learns from the request.
+    /// The public parameters, passed to the payer in the payment request.
     pub session: Session,
     pub(super) key: LinkKey,
 }
 
 impl Invitation {
-    /// A session of this moment, on the adapter that is in use.
+    /// Creates a session with a random UUID and key on the active adapter.
     pub(super) fn new(adapter: &Adapter) -> Result<Self, NoBluetooth> {
         let psm = match adapter {
             Adapter::Starting => return Err(NoBluetooth::Starting),
@@ -79,10 +81,11 @@ impl Invitation {
     }
 }
 
-/// How long an answered request stays on the air, for a payer whom the answer has not reached.
+/// How long advertising continues after a request is paid, in seconds, in case the payer has not
+/// received the receipt.
 const ANSWERED_S: u32 = 60;
 
-/// Whose payer is awaited, and until when.
+/// The Bluetooth session being advertised for a payment request.
 #[derive(Clone, Debug)]
 pub(super) struct AdvertisedSession {
     pub(super) invitation: Invitation,
@@ -92,8 +95,8 @@ pub(super) struct AdvertisedSession {
 }
 
 impl AdvertisedSession {
-    /// Whether it stays on the air at `now` (Unix seconds); `awaited` says whether the request still
-    /// waits for its payment. One that does not stays a little longer, once.
+    /// Returns whether to keep advertising at `now` (Unix seconds). Once the request no longer
+    /// awaits payment (`awaited` is false), the expiry is capped to one grace period.
     pub(super) fn stays(&mut self, awaited: bool, now: u32) -> bool {
         if !awaited {
             self.expires = self.expires.min(now.saturating_add(ANSWERED_S));
@@ -102,29 +105,29 @@ impl AdvertisedSession {
     }
 }
 
-/// What the transport is asked.
+/// A command for the Bluetooth transport.
 pub(super) enum BleCommand {
     Invite(Option<Invitation>),
     Pay { session: Session, first: Vec<u8> },
 }
 
-/// What decides which of its neighbours a node connects to.
+/// Summary of local state that the transport uses to choose which neighbours to connect to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct SyncSummary {
-    /// What stands for all that it holds.
+    /// Digest of the node's stored records.
     pub(super) held: [u8; 32],
-    /// Whether a payment of this device has no answer yet.
+    /// Sequence number of this device's newest payment that still awaits the payee's response.
     pub(super) awaits: Option<u32>,
 }
 
-/// The transport's tasks of a daemon: whom to ask, and what it holds.
+/// Channels to the Bluetooth task, and the adapter state published to the daemon.
 pub(super) struct Tasks {
     pub(super) asks: mpsc::Sender<BleCommand>,
     pub(super) holding: watch::Sender<SyncSummary>,
     pub(super) adapter: watch::Sender<Adapter>,
 }
 
-/// Starts the transport and what asks it.
+/// Starts the Bluetooth transport and the task that forwards commands to it.
 pub(super) fn start(
     network: &[u8],
     wanted: Bluetooth,
@@ -142,7 +145,8 @@ pub(super) fn start(
     Ok((handle, events, Tasks { asks, holding, adapter: watch::Sender::new(Adapter::Starting) }))
 }
 
-/// Asks until the daemon is gone, then stops the transport.
+/// Forwards commands and summary changes to the transport until the daemon exits, then stops the
+/// transport.
 async fn ask(
     handle: ble::Handle,
     mut asks: mpsc::Receiver<BleCommand>,

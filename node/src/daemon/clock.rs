@@ -1,4 +1,4 @@
-//! The device's clock, corrected to its bank's.
+//! The device's clock, corrected by its measured offset from the bank's clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -36,30 +36,30 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-/// Gossiped messages that wait for the engine's verdict.
+/// Maximum number of gossip messages awaiting validation by the engine.
 const GOSSIP_WAITING_MAX: usize = 4096;
 
-/// Nodes of other networks that are remembered, to be named to whoever is in contact with nobody.
+/// Number of peers from other hundi networks that are remembered, to help diagnose a node without
+/// peers.
 const STRANGERS_MAX: usize = 8;
-/// Events that are taken together when they are there: a batch of signatures is verified in half
-/// the time from a few dozen on, and the store's answers do not wait for longer than some
-/// milliseconds.
+/// Maximum number of queued events handled as one batch. Batches of a few dozen halve signature
+/// verification time, and this cap delays store reports by only a few milliseconds.
 const EVENTS_AT_ONCE: usize = 128;
 
-/// How often a disk without room is looked at.
+/// Interval between free-space checks while the disk is full.
 const ROOM_EVERY: Duration = Duration::from_secs(1);
 
-/// How long a disk with room is not looked at again.
+/// How long a successful free-space check is cached.
 const ROOM_LASTS: Duration = Duration::from_millis(10);
-/// The link on which whatever was read by camera comes: no transport has it.
+/// Pseudo-link ID for messages scanned from QR codes. No transport uses it.
 const BY_CODE: LinkId = LinkId(u64::MAX);
 
-/// Looks at the engine and gives back how to tell what it saw.
+/// A read-only query on the engine, which returns a callback that delivers its result.
 pub(super) type EngineQuery = Box<dyn FnOnce(&Engine, &dyn Shelf) -> DeferredReply + Send>;
-/// Tells somebody, once everything that was seen is durable.
+/// Callback that delivers a result once the state it was read from is durable.
 pub(super) type DeferredReply = Box<dyn FnOnce() + Send>;
 
-/// What others ask of the task.
+/// A request to the daemon's task.
 pub(super) enum Request {
     Command { command: Box<Command>, reply: oneshot::Sender<Answer> },
     Control(Control),
@@ -74,7 +74,7 @@ pub(super) enum Request {
     Stop(oneshot::Sender<Infallible>),
 }
 
-/// An output with its bytes fetched.
+/// An engine output, with its item bytes loaded, that is ready to execute.
 enum Action {
     Send(LinkId, Vec<u8>),
     Publish(Vec<u8>),
@@ -90,7 +90,7 @@ enum Action {
 pub(super) struct Counters {
     pub(super) send_queue: AtomicU64,
     pub(super) gossip: AtomicU64,
-    /// Events that a gateway's intake has missed.
+    /// Events dropped because the gateway's event queue was full.
     pub(super) events: AtomicU64,
 }
 
@@ -111,23 +111,25 @@ pub(super) struct Driver {
     reports: mpsc::Receiver<Report>,
     heard: mpsc::Sender<DaemonEvent>,
     missed: Arc<AtomicBool>,
-    /// The last persist that the engine asked for, and the last that is durable.
+    /// Number of the last write batch requested by the engine.
     asked: u64,
+    /// Number of the last write batch that is durable.
     durable: u64,
-    /// Waits for the disk, in order; each names the persist that must be durable first.
+    /// Deferred actions in order, each with the number of the write batch that must be durable
+    /// first.
     held: VecDeque<(u64, Action)>,
     answers: HashMap<u64, oneshot::Sender<Answer>>,
     commands: u64,
     waiting: HashMap<u64, libp2p::MessageId>,
     gossip_handles: u64,
     listening: Vec<SocketAddr>,
-    /// Where nodes of other networks were met, the newest last.
+    /// Addresses of peers from other hundi networks, newest last.
     strangers: VecDeque<SocketAddr>,
     wake_at: Option<Instant>,
     air: Option<BluetoothState>,
-    /// A read failed while the engine decided.
+    /// Set if a store read failed while the engine was handling an input.
     unreadable: Option<ReadError>,
-    /// Who has told it to stop, and waits until it is gone.
+    /// Set by a stop request. Dropping it tells the caller that the driver has exited.
     ended: Option<oneshot::Sender<Infallible>>,
 }
 
@@ -180,8 +182,8 @@ impl Driver {
         self
     }
 
-    /// Runs until told to stop, until the network side ends, or until the store fails; then ends
-    /// what Bluetooth does.
+    /// Runs until a stop request, the end of the libp2p transport or a store failure, then shuts
+    /// down Bluetooth and WebSocket links.
     pub(super) async fn run(
         mut self,
         controls: Vec<Control>,
@@ -209,7 +211,8 @@ impl Driver {
         self.input(Input::Tick).await;
         while self.ended.is_none() {
             self.keep_air();
-            // What comes meanwhile waits in the links, and then with whoever sends it.
+            // While the disk is full, stop reading from peers; back-pressure propagates to the
+            // senders.
             let hears = self.has_room();
             let wait = Duration::from_secs(self.air_due_s().unwrap_or(60).min(60));
             let later = Instant::now() + if hears { wait } else { ROOM_EVERY };
@@ -274,7 +277,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Whether the store's disk has room for what peers send.
+    /// Returns whether the store's disk has enough free space to accept data from peers.
     fn has_room(&mut self) -> bool {
         if self.had_room_at.is_none_or(|at| at.elapsed() >= ROOM_LASTS) {
             let free = disk::free_bytes(self.store.dir());
@@ -285,7 +288,7 @@ impl Driver {
     }
 
     async fn request(&mut self, request: Request) {
-        // Whoever asked may be gone: then nobody needs the answer.
+        // Errors from sending replies are ignored: the caller may have gone away.
         match request {
             Request::Command { command, reply } => {
                 if let Command::Publish(ask::Publish { items }) = &*command {
@@ -324,7 +327,7 @@ impl Driver {
         }
     }
 
-    /// Takes what was read from another device's screen: a link that says nothing back.
+    /// Passes messages scanned from QR codes to the engine over a temporary receive-only link.
     async fn hear(&mut self, messages: Vec<Vec<u8>>) {
         let Ok(handshake_hash) = fresh_entropy() else { return };
         let (link, kind) = (BY_CODE, LinkKind::Payment);
@@ -366,7 +369,8 @@ impl Driver {
                 let link = Carrier::Libp2p.number(link);
                 self.input(Input::Message { link, bytes }).await;
             }
-            // Gossip would bypass a gateway's filter and a village's boundary.
+            // Do not forward gossip: it would bypass a gateway's per-peer filter or leave the
+            // village. Handle it as a direct message instead.
             libp2p::Event::Gossip { message, bytes, link: Some(link) }
                 if !self.engine.gossips() =>
             {
@@ -379,7 +383,7 @@ impl Driver {
             libp2p::Event::Gossip { message, bytes, .. } => {
                 if self.waiting.len() >= GOSSIP_WAITING_MAX {
                     self.counters.gossip.fetch_add(1, Ordering::Relaxed);
-                    return; // Not judged, so not forwarded; deferring to reconciliation.
+                    return; // Not validated, so not forwarded; a later sync fetches it.
                 }
                 self.gossip_handles += 1;
                 let handle = self.gossip_handles;
@@ -438,8 +442,8 @@ impl Driver {
         self.input(Input::LinkUp { link, handshake_hash, initiator, kind }).await;
     }
 
-    /// Tells the engine once that a link is with a listed peer. The list may be set after the link
-    /// has come up.
+    /// Notifies the engine, once per link, that the peer is in the configured peer list. The list
+    /// may be set after the link has come up.
     async fn mark_if_listed(&mut self, link: hundi_transports::link::LinkId) {
         if self.links.take_newly_listed(link) {
             let link = Carrier::Libp2p.number(link);
@@ -453,7 +457,7 @@ impl Driver {
         self.input(Input::LinkDown { link }).await;
     }
 
-    /// Hands one input to the engine and carries out what follows.
+    /// Passes one input to the engine and executes the resulting outputs.
     async fn input(&mut self, input: Input) {
         self.step(|engine, now_ms, entropy, shelf| engine.handle(now_ms, entropy, input, shelf))
             .await;
@@ -473,7 +477,7 @@ impl Driver {
         let outputs = call(&mut self.engine, self.clock.now_ms(), entropy, &self.overlay);
         self.unreadable = self.overlay.take_failure();
         if self.unreadable.is_some() {
-            return; // Nothing that rests on it is stored or said.
+            return; // Discard the outputs: they are based on a failed read.
         }
         for output in outputs {
             self.output(output).await;
@@ -533,7 +537,7 @@ impl Driver {
         Some(message)
     }
 
-    /// What the engine holds may not be durable yet: nobody is told before it is.
+    /// Defers a reply until all writes requested so far are durable.
     fn tell_when_durable(&mut self, tell: DeferredReply) {
         self.hold(self.asked, Some(Action::Tell(tell)));
         self.release();
@@ -543,7 +547,7 @@ impl Driver {
         self.held.extend(action.map(|action| (after, action)));
     }
 
-    /// Carries out what no longer waits, in order.
+    /// Executes deferred actions whose writes are durable, in order.
     fn release(&mut self) {
         while self.held.front().is_some_and(|(after, _)| *after <= self.durable) {
             let Some((_, action)) = self.held.pop_front() else { return };
@@ -563,7 +567,7 @@ impl Driver {
                 }
                 Action::Answer(id, answer) => {
                     if let Some(reply) = self.answers.remove(&id) {
-                        drop(reply.send(answer)); // Whoever asked may be gone.
+                        drop(reply.send(answer)); // The caller may have gone away.
                     }
                 }
                 Action::Tell(tell) => tell(),
@@ -577,7 +581,7 @@ impl Driver {
         match &event {
             Event::Synced { link, in_sync } => self.links.synced(*link, *in_sync),
             Event::LinkProved { link, author } if !self.uplinks.verify(*link, author) => {
-                // Drop its queue too: a false box must not learn whom this device pays.
+                // Drop the send queue too: a fake village hub must not learn whom this device pays.
                 self.links.close(*link);
                 self.links.down(*link);
             }
@@ -621,7 +625,7 @@ fn verdict_of(verdict: Acceptance) -> libp2p::Acceptance {
     }
 }
 
-/// What Bluetooth reports next; nothing ever where there is none.
+/// Waits for the next Bluetooth event. Never completes if Bluetooth is disabled.
 async fn next_of(air: &mut Option<ble::Events>) -> Option<ble::Event> {
     match air {
         Some(events) => events.next().await,
@@ -629,7 +633,7 @@ async fn next_of(air: &mut Option<ble::Events>) -> Option<ble::Event> {
     }
 }
 
-/// Randomness for one call of the engine.
+/// Returns 32 random bytes for one engine call.
 fn fresh_entropy() -> Result<[u8; 32], Stopped> {
     let mut entropy = [0; 32];
     getrandom::fill(&mut entropy).map_err(|_| Stopped)?;

@@ -11,11 +11,11 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-/// Gossip to publish or judge. What finds no room is brought by reconciliation instead.
+/// Capacity of the gossip work queue. Messages dropped on overflow are fetched by a later sync.
 const QUEUE_MAX: usize = 4096;
-/// Messages that nobody has heard and that are published again.
+/// Maximum number of messages awaiting a retry because no peer was subscribed.
 const UNHEARD_MAX: usize = 64;
-/// How often, and when.
+/// Maximum number of retries per message.
 const TIMES: u8 = 5;
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -24,10 +24,10 @@ pub(super) enum Gossip {
     Validate(MessageId, Acceptance),
 }
 
-/// A message that nobody has heard.
+/// A message to publish again because no peer was subscribed.
 struct PendingPublish {
     bytes: Vec<u8>,
-    /// When it is published again, and how often after that.
+    /// Time of the next attempt.
     due: Instant,
     times: u8,
 }
@@ -82,7 +82,7 @@ mod tests {
         let (_there, mut heard) = start(config()).await.unwrap();
         let Some(Event::Listening { address }) = heard.next().await else { panic!("it listens") };
         let (sender, inbox) = mpsc::channel(1);
-        // As often as a busy machine needs.
+        // Allow enough retries for a heavily loaded machine.
         tokio::spawn(run(here.clone(), inbox, u8::MAX));
         sender.send(Gossip::Publish(b"a limit".to_vec())).await.unwrap();
         here.dial(address).await.unwrap();

@@ -9,11 +9,11 @@ use std::collections::{HashMap, HashSet};
 use std::time::SystemTime;
 use tokio::sync::mpsc;
 
-/// Messages waiting for one peer: two full turns of a sync session. A peer that lets more pile up
-/// is let go; it takes up at its next contact.
+/// Capacity of a peer's send queue: two full rounds of a sync session. A peer that overflows it is
+/// disconnected, and resumes on its next connection.
 const QUEUE_MAX: usize = 20_000;
 
-/// Which transport carries a link.
+/// The transport that carries a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Carrier {
     Libp2p,
@@ -22,8 +22,8 @@ pub(super) enum Carrier {
 }
 
 impl Carrier {
-    /// The engine's number of a link: the lowest two bits say what carries it, since each transport
-    /// numbers its own.
+    /// Converts a transport's link ID to the engine's. Each transport numbers its own links, so the
+    /// lowest two bits identify the transport.
     pub(super) fn number(self, link: wire::LinkId) -> LinkId {
         let carrier = match self {
             Carrier::Libp2p => 0,
@@ -43,7 +43,7 @@ impl Carrier {
     }
 }
 
-/// Whatever carries links.
+/// Handles to all transports.
 #[derive(Clone, Debug)]
 pub(super) struct Transports {
     pub(super) libp2p: libp2p::Handle,
@@ -61,7 +61,7 @@ impl Transports {
         }
     }
 
-    /// Closes a link, whatever carries it.
+    /// Closes a link on whichever transport carries it.
     pub(super) async fn close(&self, link: LinkId) {
         match (Carrier::of(link), &self.bluetooth) {
             ((Carrier::Libp2p, link), _) => self.libp2p.close(link).await,
@@ -72,23 +72,24 @@ impl Transports {
     }
 }
 
-/// A peer, for people.
+/// A connected peer, for status output.
 #[derive(Clone, Debug)]
 pub struct Peer {
-    /// The link.
+    /// The link ID.
     pub link: u64,
-    /// The other end: `IP:PORT`; `bluetooth`, whose addresses say nothing; `page`, behind a proxy; `bank`; or `box`.
+    /// The remote `IP:PORT`, or a label: `bluetooth`, `page` (a browser wallet, possibly behind a
+    /// proxy), `bank` or `box` (a village hub).
     pub address: String,
-    /// Since when.
+    /// When the link came up.
     pub since: SystemTime,
-    /// Whether the last session ended in sync; none before the first.
+    /// Whether the last sync session ended in sync; `None` before the first.
     pub in_sync: Option<bool>,
 }
 
 impl Peer {
-    /// The address of every page.
+    /// Address label of every browser wallet.
     pub const PAGE: &str = "page";
-    /// The address of the link to the bank's public listener.
+    /// Address label of the link to the bank's public listener.
     pub const BANK: &str = "bank";
 }
 
@@ -102,7 +103,7 @@ struct Link {
 pub(super) struct Links {
     transports: Transports,
     links: HashMap<LinkId, Link>,
-    /// The links that are known to be with listed peers.
+    /// Links known to lead to peers in the configured peer list.
     listed: HashSet<LinkId>,
 }
 
@@ -131,19 +132,21 @@ impl Links {
         self.listed.remove(&link);
     }
 
-    /// Whether a libp2p link is with a listed peer, the first time that this is so.
+    /// Returns `true` the first time that a libp2p link's peer is found in the configured peer
+    /// list.
     pub(super) fn take_newly_listed(&mut self, link: wire::LinkId) -> bool {
         self.transports.libp2p.is_listed(link) && self.listed.insert(Carrier::Libp2p.number(link))
     }
 
-    /// Queues a message. Returns whether the link has to be let go, because its queue is full.
+    /// Queues a message. Returns `true` if the queue is full, in which case the link must be
+    /// closed.
     pub(super) fn send(&self, link: LinkId, message: Vec<u8>) -> bool {
         let Some(held) = self.links.get(&link) else { return false };
         matches!(held.queue.try_send(message), Err(mpsc::error::TrySendError::Full(_)))
     }
 
-    /// Ends a link, in a task of its own: one that was left open would take a place from others for
-    /// good, so this waits for no queue and is dropped for none.
+    /// Closes a link from a separate task, so that a full queue cannot delay or drop the close. A
+    /// link left open would occupy a slot forever.
     pub(super) fn close(&mut self, link: LinkId) {
         let held = self.links.get_mut(&link);
         if held.is_some_and(|held| !core::mem::replace(&mut held.ending, true)) {
@@ -152,7 +155,7 @@ impl Links {
         }
     }
 
-    /// Says goodbye to all pages.
+    /// Closes all WebSocket links gracefully.
     pub(super) async fn leave_pages(&self) {
         self.transports.sockets.stop().await;
     }

@@ -6,31 +6,33 @@ use std::sync::Arc;
 use std::thread;
 use tokio::sync::mpsc;
 
-/// Persists waiting for the disk. The engine keeps working meanwhile; when the queue is full the
-/// daemon waits, which is the back-pressure that a slow disk must cause.
+/// Capacity of the queue of write batches. The engine keeps running while they wait; a full queue
+/// blocks the daemon, so a slow disk causes back-pressure.
 const QUEUE_MAX: usize = 1024;
-/// Writes that one commit takes at most: bounds the latency that the first one sees.
+/// A group commit takes no more batches after this many writes, which bounds the first batch's
+/// latency.
 const GROUP_WRITES_MAX: usize = 4096;
-/// Bytes that one commit takes at most, below the store's own limit of one batch.
+/// A group commit takes no more batches after this many bytes, which is below the store's batch
+/// limit.
 const GROUP_BYTES_MAX: usize = 4 << 20;
 
-/// Commits between two looks at the space that deleted items leave behind.
+/// Number of commits between compactions, which reclaim the space of deleted items.
 const COMMITS_PER_COMPACTION: u64 = 512;
-/// Bytes that one such look moves at most: a few commits' worth of time.
+/// Maximum bytes moved per compaction, which takes about as long as a few commits.
 const COMPACTION_BYTES_MAX: u64 = 8 << 20;
 
-/// What the thread reports.
+/// A commit result sent from the writer thread to the event loop.
 pub(super) enum Report {
-    /// Everything up to this number is durable.
+    /// All batches up to this number are durable.
     Durable(u64),
-    /// A commit failed; the store takes nothing more until it is reopened.
+    /// A commit failed. The store rejects writes until it is reopened.
     Failed(CommitError),
 }
 
-/// One persist: its number and its writes.
+/// A write batch: its number and its writes.
 pub(super) type Batch = (u64, Vec<Write>);
 
-/// Starts the thread. It ends when the sender is dropped.
+/// Starts the writer thread, which exits when the returned sender is dropped.
 pub(super) fn start(store: Arc<Store>) -> (mpsc::Sender<Batch>, mpsc::Receiver<Report>) {
     let (batches, inbox) = mpsc::channel(QUEUE_MAX);
     let (outbox, reports) = mpsc::channel(QUEUE_MAX);
@@ -43,7 +45,7 @@ fn run(store: &Store, mut inbox: mpsc::Receiver<Batch>, outbox: &mpsc::Sender<Re
     let mut commits: u64 = 0;
     while let Some((mut number, mut writes)) = next.take() {
         let mut bytes = size(&writes);
-        // Whatever has queued up meanwhile goes into the same commit.
+        // Group commit: merge batches that have queued up in the meantime.
         while writes.len() < GROUP_WRITES_MAX && bytes < GROUP_BYTES_MAX {
             let Ok((later, more)) = inbox.try_recv() else { break };
             number = later;
@@ -62,7 +64,7 @@ fn run(store: &Store, mut inbox: mpsc::Receiver<Batch>, outbox: &mpsc::Sender<Re
         if commits.is_multiple_of(COMMITS_PER_COMPACTION)
             && let Err(error) = store.compact(COMPACTION_BYTES_MAX)
         {
-            // The reader is gone only when the daemon is.
+            // Sending fails only if the daemon has exited.
             drop(outbox.blocking_send(Report::Failed(error)));
             return;
         }

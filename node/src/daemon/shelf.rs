@@ -13,33 +13,34 @@ use hundi_ledger::sign::Verifier;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The subject under which the engine's own state is stored: longer than a bank, shorter than an
-/// author, so no subject of an item.
+/// Store subject (key namespace) for the engine's own state. Its length differs from those of bank
+/// and author subjects, so it cannot collide with an item's.
 const STATE_SUBJECT: &[u8] = b"state";
 
-/// A place in the store: subject and key.
+/// A location in the store: subject and key.
 type StoreKey = (Vec<u8>, Vec<u8>);
 
-/// Writes under one subject, by key: the number of their persist, and the value, none when deleted.
+/// Pending writes under one subject, by key: the batch number and the value (`None` for a
+/// deletion).
 type Writes = BTreeMap<Vec<u8>, (u64, Option<Vec<u8>>)>;
 
-/// The store as the engine sees it: what is durable, and the writes that are on their way.
+/// The engine's view of the store: durable data, overlaid with writes that are not yet committed.
 pub struct Overlay {
     store: Arc<Store>,
-    /// The newest write of each place that is not durable yet, with its persist's number, by
-    /// subject.
+    /// The latest uncommitted write for each key, by subject.
     pending: HashMap<Vec<u8>, Writes>,
-    /// The first read that failed: whoever reads is told that nothing is there, which may be wrong.
+    /// The first read error. A failed read appears to the engine as a missing item, which may be
+    /// wrong.
     failed: Mutex<Option<ReadError>>,
 }
 
 impl Overlay {
-    /// A store with nothing on its way.
+    /// Creates an overlay with no pending writes.
     pub fn new(store: Arc<Store>) -> Self {
         Self { store, pending: HashMap::new(), failed: Mutex::new(None) }
     }
 
-    /// Notes a persist that is on its way, and spells it for the store.
+    /// Records write batch `number` as pending, and converts it to store writes.
     pub fn add(&mut self, number: u64, writes: Vec<Write>) -> Vec<StoreWrite> {
         writes
             .into_iter()
@@ -56,8 +57,9 @@ impl Overlay {
             .collect()
     }
 
-    /// Why a read has failed, if one has. What was decided since the last question rests on items
-    /// that seemed not to be there: it must not be carried out, and the engine not be used again.
+    /// Takes the first read error since the last call, if any. After an error, the engine has
+    /// treated unreadable items as missing, so its outputs must be discarded and it must not be
+    /// used again.
     pub fn take_failure(&mut self) -> Option<ReadError> {
         self.failed.get_mut().unwrap_or_else(PoisonError::into_inner).take()
     }
@@ -70,7 +72,7 @@ impl Overlay {
         })
     }
 
-    /// Forgets what is durable by now: everything up to the persist of that number.
+    /// Drops the pending writes of all batches up to `number`, which are now durable.
     pub fn durable(&mut self, number: u64) {
         self.pending.retain(|_, writes| {
             writes.retain(|_, (at, _)| *at > number);
@@ -114,11 +116,11 @@ fn spell(write: Write) -> (StoreKey, Option<Vec<u8>>) {
     }
 }
 
-/// Opens the engine from its summaries, or loads it in full where they are missing or `sound` says
-/// that the store had to be mended.
+/// Opens the engine from its stored summaries. If they are incomplete, or `sound` is false because
+/// the store was repaired, loads and verifies every item instead.
 ///
 /// # Errors
-/// When the store cannot be read, or what it holds makes no engine.
+/// Fails if the store cannot be read or the engine cannot be loaded from it.
 pub fn open_engine(
     config: EngineConfig,
     network: Network,
@@ -153,10 +155,11 @@ pub fn open_engine(
     Ok(Engine::load(config, network, keys, items, state, &mut Verifier::default())?)
 }
 
-/// Items, and the engine's own state.
+/// All encoded items, and the engine's state as key-value pairs.
 type StoreContents = (Vec<Vec<u8>>, Vec<(Vec<u8>, Vec<u8>)>);
 
-/// Everything stored: items in an order in which they can be applied, and the engine's state.
+/// Reads the whole store: the items in an order in which they can be applied, and the engine's
+/// state.
 fn read_all(store: &Store) -> Result<StoreContents, ReadError> {
     let (mut items, mut state) = (Vec::new(), Vec::new());
     store.for_each(|subject, key, value| {
@@ -170,7 +173,8 @@ fn read_all(store: &Store) -> Result<StoreContents, ReadError> {
     Ok((items.into_iter().map(|(_, item)| item).collect(), state))
 }
 
-/// Banks' certificates and bulletins, then by tag: grants before what they certify.
+/// Returns an item's sort key: bank records first, then by type tag, so that spending grants
+/// precede the records that depend on them.
 fn order(subject: &[u8], key: &[u8]) -> (bool, u8) {
     let bank = hundi_ledger::replica::key::subject_from_bytes(subject)
         .is_some_and(|subject| matches!(subject, Subject::Bank(BankNumber(_))));

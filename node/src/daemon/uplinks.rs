@@ -13,7 +13,7 @@ pub(crate) enum Remote {
     Box(BoxName),
 }
 
-/// Shared by the dialling tasks and the event loop.
+/// The open uplinks, shared by the dialling tasks and the event loop.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Uplinks(Arc<Mutex<State>>);
 
@@ -21,7 +21,7 @@ pub(crate) struct Uplinks(Arc<Mutex<State>>);
 struct State {
     remotes: HashMap<LinkId, Remote>,
     verified: HashMap<LinkId, BoxName>,
-    /// Boxes at whose address another key answered last.
+    /// Village hubs (boxes) whose address last responded with an unexpected key.
     replaced: Vec<BoxName>,
 }
 
@@ -44,7 +44,8 @@ impl Uplinks {
         state.verified.remove(&link);
     }
 
-    /// Records the key that a peer proved. Returns false if a box with another key was expected.
+    /// Records the key that a peer authenticated with. Returns `false` if a village hub with a
+    /// different key was expected.
     pub(super) fn verify(&self, link: LinkId, author: &AuthorId) -> bool {
         let Some(Remote::Box(name)) = self.remote(link) else { return true };
         let mut state = self.state();
@@ -62,7 +63,7 @@ impl Uplinks {
         self.state().remotes.values().any(|remote| *remote == Remote::Bank)
     }
 
-    /// Connected boxes that have proved their key.
+    /// Returns the connected village hubs that have authenticated with the expected key.
     pub(crate) fn boxes(&self) -> Vec<BoxName> {
         self.state().verified.values().cloned().collect()
     }

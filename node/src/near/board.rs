@@ -1,5 +1,6 @@
-//! Group relay storage on a village box ([`hundi_engine::board`]): one file per parcel, in a
-//! directory beside the store. Losing it is harmless, because members upload missing parcels again.
+//! Group relay storage on a village hub ([`hundi_engine::board`]): one file per parcel (a member's
+//! bundle of group data), in a directory beside the store. Losing it is harmless, because members
+//! upload missing parcels again.
 
 use crate::home::{HomeError, replace_private};
 use hundi_engine::board::{Board, GroupId, MESSAGE_BYTES_MAX, MemberId, Parcel, TimestampedLabel};
@@ -8,21 +9,22 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// What the folder holds at most: the oldest parcels go for new ones. A file takes a block of the disk at least.
+/// Maximum disk usage, in bytes; the oldest parcels are evicted first. File sizes are rounded up to
+/// whole blocks.
 const BYTES_MAX: usize = 64 << 20;
 const BLOCK_BYTES: usize = 4_096;
 
-/// See the module.
+/// File-backed store of group parcels, with an in-memory index.
 #[derive(Debug)]
 pub(super) struct Files {
     dir: PathBuf,
-    /// With what each one takes of the disk.
+    /// Each stored parcel's label and disk usage in bytes, by group and sender.
     held: BTreeMap<(GroupId, MemberId), (TimestampedLabel, usize)>,
     bytes_max: usize,
 }
 
 impl Files {
-    /// Reads the folder. What is cut or damaged goes.
+    /// Indexes the directory, deleting truncated or damaged files.
     pub(super) fn open(dir: PathBuf) -> Self {
         let mut files = Self { dir, held: BTreeMap::new(), bytes_max: BYTES_MAX };
         for path in fs::read_dir(&files.dir).into_iter().flatten().flatten().map(|it| it.path()) {
@@ -37,7 +39,7 @@ impl Files {
         files
     }
 
-    /// Forgets what is too old, and the oldest while there is too much.
+    /// Deletes expired parcels, then the oldest ones until the size limit is met.
     pub(super) fn clear(&mut self, now: u64) {
         let over = self.held.iter().filter(|(_, it)| it.0.is_over(now)).map(|(id, _)| *id);
         over.collect::<Vec<_>>().iter().for_each(|(group, sender)| self.remove(group, sender));
@@ -55,7 +57,7 @@ impl Files {
 
     fn remove(&mut self, group: &GroupId, sender: &MemberId) {
         self.held.remove(&(*group, *sender));
-        // One that stays is found at the next start.
+        // A file that cannot be deleted is indexed again at the next start.
         drop(fs::remove_file(self.path(group, sender)));
     }
 
@@ -81,7 +83,7 @@ impl Board for Files {
     }
 
     fn keep(&mut self, parcel: &Parcel, now: u64) -> Result<(), HomeError> {
-        // Where it cannot be made, writing says why.
+        // If this fails, the write below reports the error.
         drop(fs::create_dir_all(&self.dir));
         let path = self.path(&parcel.label.group, &parcel.label.sender.id());
         replace_private(&path, &codec::encode(&(now, parcel)))?;

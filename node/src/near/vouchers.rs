@@ -15,26 +15,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
-/// What the shelf holds at most: in all, and about one voucher, whose holder can make it over to anybody.
+/// Maximum number of stored claims: in total, and per voucher (its holder can sign it over to any
+/// number of shops).
 const HELD_MAX: (usize, usize) = (10_000, 8);
-/// Codes that a page leaves, and gets, at one visit.
+/// Maximum number of codes uploaded, and returned, in one request.
 const AT_ONCE: usize = 500;
 
-/// What a page says.
+/// A wallet's request to upload and fetch voucher codes.
 #[derive(Debug, Deserialize)]
 pub(super) struct VoucherSyncRequest {
-    /// Claims and answers that it leaves.
+    /// Voucher claims and bank responses to upload.
     codes: Vec<String>,
-    /// The shop whose answers it wants.
+    /// The shop for which the wallet wants the bank's responses.
     payee: Option<String>,
-    /// Whether it takes open claims to the bank.
+    /// Whether the wallet acts as a courier, taking pending claims to the bank.
     carries: bool,
-    /// Whether it understands ranks. Older wallets do not.
+    /// Whether the wallet supports claim ranks (order of arrival). Older wallets do not.
     #[serde(default)]
     ranked: bool,
 }
 
-/// A claim or answer in the box's response.
+/// A voucher claim or a bank's response to one, as returned by the hub.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 pub(super) enum RelayedCode {
@@ -42,7 +43,7 @@ pub(super) enum RelayedCode {
     Ranked { code: String, rank: usize },
 }
 
-/// Whose signatures count, and what time each bank has signed.
+/// The trusted bank keys, and each bank's latest signed time.
 #[derive(Debug)]
 pub(super) struct Banks(Trust, BTreeMap<u16, u32>);
 
@@ -67,7 +68,7 @@ struct VoucherRecord {
     rank: usize,
 }
 
-/// See the module.
+/// File-backed store of voucher claims and the bank's responses.
 #[derive(Debug)]
 pub(super) struct VoucherStore {
     dir: PathBuf,
@@ -89,12 +90,12 @@ fn read_stored(network: &NetworkId, text: &str) -> Option<(ClaimKey, VoucherReco
 }
 
 impl VoucherStore {
-    /// The folder is read at the first visit.
+    /// Creates the store. The directory is read lazily, on the first request.
     pub(super) fn new(dir: PathBuf) -> Self {
         Self { dir, held: None }
     }
 
-    /// Keeps what a page leaves, and returns what it is to get.
+    /// Stores the codes that a wallet uploads, and returns the codes that it should receive.
     pub(super) fn visit(
         &mut self,
         Banks(trust, times): &Banks,
@@ -110,7 +111,7 @@ impl VoucherStore {
                 .filter_map(|it| fs::read_to_string(it.path()).ok());
             texts.filter_map(|text| read_stored(&network, &text)).collect()
         });
-        // By the bank's time: a box that was without power may not know its own.
+        // Expire by bank-signed time, because a hub's clock may be wrong after a power cut.
         let is_old = |place: &ClaimKey, it: &VoucherRecord| {
             times.get(&place.1.bank.0) > Some(&it.until.saturating_add(KEPT_SECONDS))
         };
@@ -133,7 +134,7 @@ impl VoucherStore {
             if !is_news || is_old(&place, &new) || code.verify(trust, place.1.bank).is_err() {
                 continue;
             }
-            // Where it cannot be made, writing says why.
+            // If this fails, the write below reports the error.
             drop(fs::create_dir_all(dir));
             let stored = format!("{} {}", new.rank, new.text);
             if let Err(error) = replace_private(&path(&place), stored.as_bytes()) {
@@ -151,11 +152,12 @@ impl VoucherStore {
         let is_wanted = |(number, whose): &ClaimKey, it: &VoucherRecord| match it.outcome {
             _ if is_presented(number) => true,
             Some(_) => Some(*whose) == payee,
-            // An older courier would reorder rival claims, so it gets them one at a time.
+            // An older courier wallet would reorder competing claims, so it gets them one at a
+            // time.
             None => visit.carries && (visit.ranked || first_open.get(number) == Some(&it.rank)),
         };
         let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
-        // A shop at its till comes first, then the claims that cannot wait for the next courier.
+        // Vouchers presented in this request come first, then unexpired claims by deadline.
         wanted.sort_by_key(|((number, shop), it)| {
             let is_expired = times.get(&shop.bank.0) >= Some(&it.until);
             (!is_presented(number), is_expired, it.until, it.rank)

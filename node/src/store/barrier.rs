@@ -16,35 +16,37 @@ use std::time::Duration;
 use rustix::thread::set_current_timer_slack;
 use thiserror::Error;
 
-/// A database that is in use is tried again for two seconds.
+/// A locked database is retried for two seconds in total.
 const LOCK_ATTEMPTS: u32 = 100;
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
-/// By how much sled's threads may be late to look for work that nobody has told them of: an hour, or what a processor of 32
-/// bits can say.
+/// Timer slack for sled's threads, in nanoseconds, which delays their idle polling: one hour, or
+/// about the 32-bit maximum.
 const SLACK_NS: u64 = if usize::BITS > 32 { 3_600_000_000_000 } else { 4_000_000_000 };
 
-/// Whether a write waits until it would survive a power cut.
+/// Whether writes are fsynced before they are acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Barrier {
     /// Acknowledge only what is durable. The only setting for real data.
     #[default]
     Full,
-    /// Sync nothing, ever: **loses acknowledged data at a power cut**. For tests and for the rig that must notice.
+    /// Never syncs, and so **loses acknowledged data on power loss**. For tests, including the
+    /// check that the power-loss harness detects such loss.
     Off,
 }
 
-/// Why the barrier did not hold. What was written before it must be taken as not durable: stop writing and reopen.
+/// Failure of the durability barrier. Treat earlier writes as not durable: stop writing and reopen
+/// the database.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum BarrierError {
-    /// The operating system refused.
+    /// A file system operation failed.
     #[error("cannot {doing} {}", path.display())]
     Access {
-        /// What was tried, as a verb.
+        /// The failed operation, as a verb.
         doing: &'static str,
-        /// On which file or directory.
+        /// The affected file or directory.
         path: PathBuf,
-        /// What the operating system said.
+        /// The operating system's error.
         source: io::Error,
     },
     /// sled failed, or found its files damaged.
@@ -52,12 +54,12 @@ pub enum BarrierError {
     Sled {
         /// sled's directory.
         path: PathBuf,
-        /// What sled said.
+        /// The error from sled.
         source: sled::Error,
     },
 }
 
-/// A sled database together with the handle needed to make it keep its word.
+/// A sled database, with the file handle needed to fsync it.
 #[derive(Debug)]
 pub struct DurableSled {
     db: sled::Db,
@@ -67,8 +69,9 @@ pub struct DurableSled {
 }
 
 impl DurableSled {
-    /// Opens or creates the database in `dir` with the given settings (path and background flush are set here), and
-    /// makes its files durable and private. A panic of sled on damaged files is returned as corruption.
+    /// Opens or creates the database in `dir`, and makes its files durable and owner-only.
+    /// Overrides the path and background flush settings of `config`. A sled panic on damaged files
+    /// is returned as an error.
     pub fn open(
         config: sled::Config,
         dir: &Path,
@@ -82,8 +85,9 @@ impl DurableSled {
         let config = config.path(dir).flush_every_ms(None);
         let mut attempts = 0;
         let db = loop {
-            // sled's threads look for work once a second each, though whoever has some wakes them. They inherit how exact a
-            // wait has to be: so they sleep, and a battery lasts. Those of a new database begin with its first write.
+            // Each sled thread polls for work once a second, although new work wakes it anyway.
+            // Threads inherit the timer slack, so a large value lets them sleep and saves battery.
+            // A new database spawns its threads on the first write, hence the flush.
             let _patient = set_current_timer_slack(NonZeroU64::new(SLACK_NS));
             let open = || config.open().and_then(|db| db.flush().map(|_| db));
             let opened = panic::catch_unwind(AssertUnwindSafe(open))
@@ -91,8 +95,8 @@ impl DurableSled {
             let _hurried = set_current_timer_slack(None);
             match opened {
                 Ok(db) => break db,
-                // An earlier handle's last thread may still hold the file, and so does for a moment every process
-                // that is being started by this one.
+                // The file may still be locked by a previous handle's last thread, or briefly by a
+                // child process that is being spawned.
                 Err(error) if is_locked(&error) && attempts < LOCK_ATTEMPTS => {
                     attempts += 1;
                     thread::sleep(LOCK_PAUSE);
@@ -121,19 +125,19 @@ impl DurableSled {
         Ok(opened)
     }
 
-    /// The database. Writes to it count only after [`DurableSled::wait`].
+    /// Returns the database. Writes to it are durable only after [`DurableSled::wait`].
     pub fn db(&self) -> &sled::Db {
         &self.db
     }
 
-    /// sled's directory.
+    /// Returns sled's directory.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// The barrier: returns when everything written to the database before the call would survive a power cut. On
-    /// an error the caller must not write again before it has opened the database anew: after a failed fsync the
-    /// kernel may have thrown the pages away and report success the next time.
+    /// The durability barrier: returns once all earlier writes would survive power loss. After an
+    /// error, the caller must reopen the database before writing again, because the kernel may
+    /// discard the pages of a failed fsync and report success the next time.
     pub fn wait(&self) -> Result<(), BarrierError> {
         if self.barrier == Barrier::Off {
             return Ok(());
@@ -147,12 +151,13 @@ impl DurableSled {
     }
 }
 
-/// sled says only in words that another handle holds its file.
+/// Returns whether another handle holds the database's lock, which sled reports only in the error
+/// text.
 fn is_locked(error: &sled::Error) -> bool {
     matches!(error, sled::Error::Io(error) if error.to_string().contains("could not acquire lock"))
 }
 
-/// Makes the names in a directory durable: a file that was created, renamed or removed in it stays so.
+/// Fsyncs a directory, so that file creations, renames and removals in it are durable.
 pub fn sync_directory(dir: &Path) -> Result<(), BarrierError> {
     // An empty path is the parent of a relative name: the current directory.
     let dir = if dir.as_os_str().is_empty() { Path::new(".") } else { dir };

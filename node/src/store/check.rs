@@ -11,31 +11,31 @@ use super::index::{self, IndexError};
 use super::limits::FINDINGS_MAX;
 use super::segment::{Segment, Step};
 
-/// What [`Store::check`] found.
+/// Result of [`Store::check`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CheckReport {
-    /// Segment files read.
+    /// Number of segment files read.
     pub segments: u64,
-    /// Whole batches in them.
+    /// Number of intact batches in the segments.
     pub batches: u64,
-    /// Bytes read.
+    /// Number of bytes read.
     pub bytes: u64,
-    /// Keys that have a value and can be read.
+    /// Number of keys with a readable value.
     pub items: u64,
-    /// What is wrong, at most 1,000 places; the store is sound if `findings_total` is 0.
+    /// The first 1,000 problems found.
     pub findings: Vec<Finding>,
-    /// How many places are wrong.
+    /// Total number of problems; 0 if the store is intact.
     pub findings_total: u64,
 }
 
-/// One thing that is wrong.
+/// A problem found by the integrity check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The segment file or the index directory.
     pub path: PathBuf,
-    /// Where in the segment, bytes.
+    /// Byte offset in the segment.
     pub offset: u64,
-    /// What is wrong.
+    /// Description of the problem.
     pub what: &'static str,
 }
 
@@ -49,7 +49,8 @@ impl CheckReport {
 }
 
 impl Store {
-    /// Reads everything and compares. Commits wait until it has ended; reads do not.
+    /// Verifies all segments and cross-checks them against the index. Blocks commits while it runs,
+    /// but not reads.
     pub fn check(&self) -> Result<CheckReport, ReadError> {
         let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         let mut report = CheckReport::default();
@@ -59,7 +60,7 @@ impl Store {
             report.bytes += segment.length();
             self.check_segment(segment, &mut report)?;
         }
-        // Each item was met above exactly once, at the place that the index names, if all is well.
+        // In an intact store, the scan above found each item exactly once, at its indexed location.
         let (mut items, mut fingerprint) = (0u64, 0u64);
         for page in index::pages(self.index.db(), None) {
             let page = match page {
@@ -115,7 +116,8 @@ impl Store {
         }
     }
 
-    /// A value in a segment is the one that the index names, or an earlier one of a key that the index knows.
+    /// Checks that a stored value is either the one that the index points to, or an older value of
+    /// an indexed key.
     fn check_record(
         &self,
         segment: &Segment,
@@ -127,7 +129,7 @@ impl Store {
             return Ok(());
         }
         let page = match index::find_page(self.index.db(), record.subject, record.key) {
-            // Counted once, when the pages are read.
+            // The damaged page is reported once, by the index scan in `check`.
             Err(IndexError::Damaged) => return Ok(()),
             other => other.map_err(|error| self.index_error(error))?,
         };

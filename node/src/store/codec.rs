@@ -5,13 +5,14 @@ use super::limits::{
     FRAME_BODY_BYTES_MAX, KEY_BYTES_MAX, SEGMENTS_MAX, SUBJECT_BYTES_MAX, VALUE_BYTES_MAX,
 };
 
-/// The format of a new store.
+/// Format version of a new store.
 pub(super) const FORMAT: u16 = 1;
-/// The latest readable format. Later formats have the layout of format 1, and only keep earlier programs out.
+/// Highest readable format version. All versions share the layout of format 1; higher numbers only
+/// lock out older programs.
 pub(super) const FORMAT_MAX: u16 = 6;
 const MAGIC: &[u8; 8] = b"hundiseg";
 const FRAME_MAGIC: &[u8; 4] = b"hfrm";
-/// Header without the list of older segments and the tag.
+/// Header size in bytes, excluding the list of older segments and the checksum.
 pub(super) const HEADER_FIXED_BYTES: usize = 64;
 const HEADER_TAG_BYTES: usize = 16;
 pub(super) const FRAME_OPENING_BYTES: usize = 24;
@@ -19,7 +20,8 @@ pub(super) const FRAME_CLOSING_BYTES: usize = 16;
 const RECORD_OPENING_BYTES: usize = 7;
 const RECORD_TAG_BYTES: usize = 8;
 
-/// The key of one segment's checksums: random, so that no value that a peer chose can pass for a frame.
+/// Key for one segment's checksums. It is random, so that a peer cannot craft a value that looks
+/// like a valid frame.
 pub(super) type TagKey = [u8; 32];
 
 fn tag<const N: usize>(key: &TagKey, domain: u8, offset: u64, parts: &[&[u8]]) -> [u8; N] {
@@ -46,19 +48,20 @@ fn u64_at(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(bytes.get(at..at + 8)?.try_into().ok()?))
 }
 
-/// What a segment says about itself.
+/// Header of a segment file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Header {
     pub(super) format: u16,
     pub(super) id: u64,
-    /// Sequence number of its first batch.
+    /// Sequence number of the segment's first batch.
     pub(super) first_sequence: u64,
     pub(super) key: TagKey,
-    /// The segments that were in use when this one was created, ascending: what must be there, unless retired since.
+    /// IDs of the segments in use when this one was created, ascending. Each must exist unless it
+    /// has since been retired.
     pub(super) older: Vec<u64>,
 }
 
-/// Why a header was not accepted.
+/// Error decoding a segment header.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum HeaderError {
     Format(u16),
@@ -87,7 +90,7 @@ impl Header {
         HEADER_FIXED_BYTES + older * 8 + HEADER_TAG_BYTES
     }
 
-    /// How many bytes the header has, from its fixed part.
+    /// Returns the header's total length in bytes, given its fixed-size part.
     pub(super) fn length(fixed: &[u8]) -> Result<usize, HeaderError> {
         if fixed.get(..8) != Some(MAGIC) {
             return Err(HeaderError::Damaged);
@@ -124,7 +127,7 @@ impl Header {
     }
 }
 
-/// The opening of a frame: one batch.
+/// Header of a frame, which holds one batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct FrameHeader {
     pub(super) body_bytes: usize,
@@ -136,7 +139,7 @@ impl FrameHeader {
         FRAME_OPENING_BYTES + self.body_bytes + FRAME_CLOSING_BYTES
     }
 
-    /// Reads the opening at `offset`, if its tag holds.
+    /// Decodes the frame header at `offset`. Returns `None` if its checksum is wrong.
     pub(super) fn decode(key: &TagKey, offset: u64, bytes: &[u8]) -> Option<FrameHeader> {
         if bytes.get(..4)? != FRAME_MAGIC {
             return None;
@@ -150,20 +153,20 @@ impl FrameHeader {
     }
 }
 
-/// Whether the whole frame at `offset` is as it was written: the closing tag is the mark of the commit.
+/// Verifies the closing checksum of the frame at `offset`, which also serves as its commit marker.
 pub(super) fn frame_holds(key: &TagKey, offset: u64, frame: &[u8]) -> bool {
     let Some(split) = frame.len().checked_sub(FRAME_CLOSING_BYTES) else { return false };
     let expected: [u8; FRAME_CLOSING_BYTES] = tag(key, b'c', offset, &[&frame[..split]]);
     frame[split..] == expected
 }
 
-/// Where the next frame might start at or after `from` in `bytes`.
+/// Returns the position of the next frame magic number at or after `from`.
 pub(super) fn find_frame_magic(bytes: &[u8], from: usize) -> Option<usize> {
     let tail = bytes.get(from..)?;
     tail.windows(FRAME_MAGIC.len()).position(|window| window == FRAME_MAGIC).map(|at| from + at)
 }
 
-/// What a record does.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Put,
@@ -172,7 +175,7 @@ pub(super) enum Kind {
     Retire,
 }
 
-/// One record as it lies in a segment.
+/// One record, as stored in a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Record<'a> {
     pub(super) kind: Kind,
@@ -181,7 +184,7 @@ pub(super) struct Record<'a> {
     pub(super) value: &'a [u8],
 }
 
-/// Bytes that a record takes in a segment.
+/// Returns a record's encoded size in bytes, given the lengths of its parts.
 pub(super) fn record_bytes(subject: usize, key: usize, value: usize) -> usize {
     RECORD_OPENING_BYTES + subject + key + value + RECORD_TAG_BYTES
 }
@@ -191,12 +194,13 @@ impl<'a> Record<'a> {
         record_bytes(self.subject.len(), self.key.len(), self.value.len())
     }
 
-    /// The segment that a `Retire` names.
+    /// Returns the segment ID if this is a `Retire` record.
     pub(super) fn retired(&self) -> Option<u64> {
         (self.kind == Kind::Retire).then(|| u64_at(self.value, 0)).flatten()
     }
 
-    /// Reads the record at the start of `bytes`, which lies at `offset` of the segment, if its tag holds.
+    /// Decodes the record at the start of `bytes`, read from `offset` in the segment. Returns
+    /// `None` if its checksum is wrong.
     pub(super) fn decode(tag_key: &TagKey, offset: u64, bytes: &'a [u8]) -> Option<Record<'a>> {
         let kind = match bytes.first()? {
             1 => Kind::Put,
@@ -221,7 +225,7 @@ impl<'a> Record<'a> {
     }
 }
 
-/// Builds one frame for a known place in a segment.
+/// Builds one frame for a known offset in a segment.
 pub(super) struct FrameBuilder {
     key: TagKey,
     offset: u64,
@@ -229,7 +233,7 @@ pub(super) struct FrameBuilder {
 }
 
 impl FrameBuilder {
-    /// A frame of at most `bytes_max` bytes.
+    /// Starts a frame with capacity for `bytes_max` bytes.
     pub(super) fn new(key: TagKey, offset: u64, bytes_max: usize) -> FrameBuilder {
         let mut bytes = Vec::with_capacity(bytes_max);
         bytes.resize(FRAME_OPENING_BYTES, 0);
@@ -258,7 +262,7 @@ impl FrameBuilder {
         self.bytes.len() == FRAME_OPENING_BYTES
     }
 
-    /// Closes the frame: the bytes to append.
+    /// Fills in the frame's header and checksums, and returns the bytes to append.
     pub(super) fn finish(mut self, sequence: u64) -> Vec<u8> {
         let body_bytes = (self.bytes.len() - FRAME_OPENING_BYTES) as u32;
         self.bytes[..4].copy_from_slice(FRAME_MAGIC);

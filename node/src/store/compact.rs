@@ -11,27 +11,27 @@ use super::index::{self, Draft};
 use super::segment::{Segment, Step};
 use super::{CommitError, Store, Writer};
 
-/// How many bytes of a segment one step reads; commits may run between two steps.
+/// Bytes of a segment read per compaction step. Commits may run between steps.
 const STEP_BYTES: u64 = 1024 * 1024;
 
-/// What a call to [`Store::compact`] did.
+/// Result of a call to [`Store::compact`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CompactReport {
-    /// Bytes of segments that were read.
+    /// Segment bytes read.
     pub read_bytes: u64,
-    /// Bytes of segments that were removed.
+    /// Total size of the segments removed, in bytes.
     pub freed_bytes: u64,
-    /// The budget ended before the work did: call again.
+    /// Whether the budget ran out with work remaining; if so, call again.
     pub more: bool,
 }
 
-/// Where compaction stands between two calls. Kept in memory only: after a restart a half-copied segment is simply
-/// begun again, and what was moved is found to be elsewhere.
+/// Compaction state between calls. Kept only in memory: after a restart, a half-copied segment is
+/// rescanned and the records that were already moved are skipped.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
-    /// Segment, offset and sequence number of the next frame to look at.
+    /// Segment ID, offset and sequence number of the next frame to process.
     cursor: Option<(u64, u64, u64)>,
-    /// No segment was retired since the deletes were last swept.
+    /// Whether tombstones have been swept since the last segment was retired.
     swept: bool,
 }
 
@@ -43,8 +43,9 @@ struct Copy {
 }
 
 impl Store {
-    /// Rewrites segments until nothing is worth it or about `budget_bytes` (and at least one step of 1 MiB) have been
-    /// read. Other threads can commit between its steps. Fails as a commit does.
+    /// Rewrites sparse segments until none remain or about `budget_bytes` have been read (at least
+    /// one 1 MiB step). Other threads can commit between steps. Errors are the same as for a
+    /// commit.
     pub fn compact(&self, budget_bytes: u64) -> Result<CompactReport, CommitError> {
         let mut report = CompactReport::default();
         loop {
@@ -63,7 +64,7 @@ impl Store {
         }
     }
 
-    /// The segment most worth rewriting, as a cursor at its start.
+    /// Picks the next segment to rewrite, and returns a cursor at its start.
     fn choose(&self, writer: &Writer) -> Option<(u64, u64, u64)> {
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         let closed = || segments.values().filter(|segment| segment.id() != writer.head.id());
@@ -77,8 +78,9 @@ impl Store {
         let total: u64 = segments.values().map(|segment| segment.length()).sum();
         let chosen = match sparse {
             Some((_, segment)) => Some(segment),
-            // Deletes are kept while an older segment may hold what they deleted. When they have become many, the
-            // oldest segments are rewritten whole: each time around frees all deletes that waited for them.
+            // A tombstone is kept while an older segment may contain the deleted value. When
+            // tombstones pile up, rewrite the oldest segment even if it is dense, which frees the
+            // tombstones that depend on it.
             None if writer.delete_bytes > self.options.segment_bytes.max(total / 4) => {
                 closed().next()
             }
@@ -140,7 +142,7 @@ impl Store {
             }
             let moved = draft.used_delta.get(&id).copied().unwrap_or(0);
             left = Some(used.saturating_add_signed(moved));
-            // A segment is given up only when the index agrees that nothing of it is in use.
+            // Retire the segment only if the index agrees that it has no live data.
             if at_end && left == Some(0) {
                 builder.push(&Record {
                     kind: Kind::Retire,
@@ -165,7 +167,8 @@ impl Store {
         self.drop_segment(writer, &segment)
     }
 
-    /// Decides what becomes of one record of a segment that is being rewritten.
+    /// Classifies a record of the segment being rewritten: copy it, drop its obsolete tombstone, or
+    /// skip it.
     fn sort_record(
         &self,
         segment: &Segment,
@@ -200,7 +203,7 @@ impl Store {
         Ok(())
     }
 
-    /// Whether there is a segment in `first..=last` other than `except`.
+    /// Returns whether a segment other than `except` exists in `first..=last`.
     fn holds_any(&self, first: u64, last: u64, except: u64) -> bool {
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         first <= last
@@ -209,7 +212,7 @@ impl Store {
                 .any(|(id, _)| *id != except)
     }
 
-    /// Removes a segment that the durable head has retired.
+    /// Deletes a segment whose `Retire` record is durable.
     fn drop_segment(&self, writer: &mut Writer, segment: &Arc<Segment>) -> Result<(), CommitError> {
         writer.used.remove(&segment.id());
         writer.compaction.swept = false;
@@ -220,8 +223,9 @@ impl Store {
         Ok(())
     }
 
-    /// Drops from the index the deletes that no longer keep anything down, if they are many and a segment was
-    /// retired since it was last done. Reads the whole index; true if there may be segments to rewrite now.
+    /// Removes tombstones that no longer hide any value from the index. Runs only if there are
+    /// many, and a segment has been retired since the last sweep. Scans the whole index. Returns
+    /// `true` if more segments may now be worth rewriting.
     fn sweep_deletes(&self, writer: &mut Writer) -> Result<bool, CommitError> {
         let used: u64 = writer.used.values().sum();
         if writer.compaction.swept || writer.delete_bytes <= used / 8 {

@@ -6,36 +6,36 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-/// Why a store could not be opened. Nothing was changed on disk unless the variant says so.
+/// Error opening a store. Nothing was changed on disk unless the variant says so.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// Another process (or another handle of this one) has the store open. Retry when it has ended.
+    /// Another process, or another handle in this one, has the store open. Retry after it closes.
     #[error("the store {} is in use by process {pid}: stop that process first", dir.display())]
     Locked {
         /// The store's directory.
         dir: PathBuf,
-        /// The holder's process id as it wrote it into the lock file, or `unknown`.
+        /// The lock holder's process ID from the lock file, or `unknown`.
         pid: String,
     },
-    /// An option is out of its range. Report.
+    /// A store option is out of range.
     #[error("store option {option} must be within {min}..={max}")]
     Option {
         /// The option's name.
         option: &'static str,
-        /// Its smallest value.
+        /// The smallest allowed value.
         min: u64,
-        /// Its largest value.
+        /// The largest allowed value.
         max: u64,
     },
-    /// The operating system refused. Report; the path says where.
+    /// A file system operation failed.
     #[error("cannot {doing} {}", path.display())]
     Access {
-        /// What was tried, as a verb.
+        /// The failed operation, as a verb.
         doing: &'static str,
-        /// On which file or directory.
+        /// The affected file or directory.
         path: PathBuf,
-        /// What the operating system said.
+        /// The operating system's error.
         source: io::Error,
     },
     /// The disk is full. Free some space and open again.
@@ -44,55 +44,55 @@ pub enum OpenError {
         /// The file that could not grow.
         path: PathBuf,
     },
-    /// Data that was acknowledged does not match its checksum. Nothing was dropped; open with `salvage` to read the
-    /// rest and move it to a new store.
+    /// Acknowledged data fails its checksum. Nothing was discarded; open the store with `salvage`
+    /// to copy the rest to a new one.
     #[error("{} is damaged at byte {offset}: {what}. Copy the whole directory before you try anything else", path.display())]
     Corrupt {
         /// The segment file.
         path: PathBuf,
-        /// Where in it, bytes.
+        /// Byte offset of the damage.
         offset: u64,
-        /// What does not fit.
+        /// Description of the damage.
         what: &'static str,
     },
-    /// A segment that should be there is not: somebody removed it, or the directory was restored in part.
+    /// A required segment is missing: it was deleted, or the directory was only partly restored.
     #[error("the segment {} is missing. Copy the whole directory before you try anything else", path.display())]
     Missing {
-        /// The file that should be there.
+        /// The missing file.
         path: PathBuf,
     },
-    /// The segment was written in a format that this version does not know. Use the newer program.
+    /// The segment has an unsupported format version. Use a newer program.
     #[error("{} has format {version}, and this program reads format {known}: use a newer one", path.display())]
     Format {
         /// The segment file.
         path: PathBuf,
-        /// The format it states.
+        /// The segment's format version.
         version: u16,
-        /// The format this program knows.
+        /// The highest version that this program supports.
         known: u16,
     },
-    /// sled cannot work in the index directory even after it was built anew.
+    /// sled cannot use the index directory, even after a rebuild.
     #[error("the index {} cannot be used", path.display())]
     Index {
         /// The index directory.
         path: PathBuf,
-        /// What sled said.
+        /// The error from sled.
         source: sled::Error,
     },
 }
 
-/// Why a batch was not committed.
+/// Error committing a batch.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum CommitError {
     /// A subject, key, value or the whole batch is too long. Nothing was written; the store stays usable.
     #[error("{what} of {bytes} bytes exceeds the limit of {limit}")]
     Limit {
-        /// What is too long: `subject`, `key`, `value` or `batch`.
+        /// The part that is too long: `subject`, `key`, `value` or `batch`.
         what: &'static str,
-        /// How long it is.
+        /// The actual length, in bytes.
         bytes: usize,
-        /// How long it may be.
+        /// The maximum length, in bytes.
         limit: usize,
     },
     /// The store was opened in salvage mode, which never writes.
@@ -101,7 +101,8 @@ pub enum CommitError {
         /// The store's directory.
         dir: PathBuf,
     },
-    /// An earlier write or sync failed, so what is on disk is unknown until the store is opened again.
+    /// An earlier write or sync failed, so the state on disk is unknown until the store is
+    /// reopened.
     #[error("an earlier write to {} failed: start the program again", dir.display())]
     Poisoned {
         /// The store's directory.
@@ -116,11 +117,11 @@ pub enum CommitError {
     /// A write or sync failed. The store is poisoned.
     #[error("cannot {doing} {}", path.display())]
     Access {
-        /// What was tried, as a verb.
+        /// The failed operation, as a verb.
         doing: &'static str,
-        /// On which file or directory.
+        /// The affected file or directory.
         path: PathBuf,
-        /// What the operating system said.
+        /// The operating system's error.
         source: io::Error,
     },
     /// sled failed. The store is poisoned; opening it again rebuilds the index if need be.
@@ -128,32 +129,32 @@ pub enum CommitError {
     Index {
         /// The index directory.
         path: PathBuf,
-        /// What sled said.
+        /// The error from sled.
         source: sled::Error,
     },
-    /// What is on disk and had to be read first is damaged. Nothing was written.
+    /// A read that the commit depends on failed. Nothing was written.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
-/// Why something could not be read.
+/// Error reading from the store.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// The operating system refused.
+    /// A segment file could not be read.
     #[error("cannot read {}", path.display())]
     Access {
         /// The segment file.
         path: PathBuf,
-        /// What the operating system said.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// The bytes do not match their checksum: bit rot, or somebody wrote to the file.
+    /// A record fails its checksum, because of bit rot or an outside write to the file.
     #[error("{} is damaged at byte {offset}", path.display())]
     Corrupt {
         /// The segment file.
         path: PathBuf,
-        /// Where the record starts, bytes.
+        /// Byte offset of the record.
         offset: u64,
     },
     /// The index is damaged; opening the store again rebuilds it.
@@ -167,12 +168,12 @@ pub enum ReadError {
     Index {
         /// The index directory.
         path: PathBuf,
-        /// What sled said.
+        /// The error from sled.
         source: sled::Error,
     },
 }
 
-/// A system call that failed, before it is known which operation it fails.
+/// A failed system call, convertible to an open, commit or read error.
 #[derive(Debug)]
 pub(super) struct Failure {
     pub(super) doing: &'static str,
@@ -181,7 +182,7 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// For `map_err`: names what was tried on which path.
+    /// Returns a `map_err` closure that records the operation and path.
     pub(super) fn at<'a>(
         doing: &'static str,
         path: &'a Path,

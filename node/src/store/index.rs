@@ -15,24 +15,24 @@ const META_KEY: &[u8] = b"m";
 const PAGE_PREFIX: u8 = b's';
 const META_VERSION: u8 = 1;
 const TAG_BYTES: usize = 8;
-/// Pages that are handed to another thread at once: some megabytes.
+/// Number of pages handed to the worker thread at once: a few megabytes.
 const PAGES_IN_RUN: usize = 1_024;
 
-/// Where one key lies.
+/// Index entry: the location of one key's latest record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Item<Key = Vec<u8>> {
     pub(super) key: Key,
-    /// The oldest segment that may still hold a value of this key. A delete has to be kept while one does, or a
-    /// rebuild would bring that value back.
+    /// The oldest segment that may still hold a value of this key. A tombstone must be kept while
+    /// any segment does, or an index rebuild would resurrect the value.
     pub(super) first: u64,
     pub(super) segment: u64,
     pub(super) offset: u64,
     pub(super) value_bytes: usize,
-    /// For a delete: the newest segment that may hold a value of this key.
+    /// Set for a tombstone: the newest segment that may hold a value of this key.
     pub(super) deleted: Option<u64>,
 }
 
-/// The items of one subject, or of a range of its keys, ascending by key.
+/// An index page: the entries of one subject, or of a range of its keys, sorted by key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Page {
     pub(super) items: Vec<Item>,
@@ -92,7 +92,7 @@ impl Page {
         (out, tag)
     }
 
-    /// The page and its tag, if the tag holds.
+    /// Decodes a page and returns it with its checksum, or `None` if the checksum is wrong.
     pub(super) fn decode(page_key: &[u8], bytes: &[u8]) -> Option<(Page, u64)> {
         let mut items = Vec::new();
         let tag = decode_items(page_key, bytes, |item| {
@@ -102,14 +102,15 @@ impl Page {
         Some((Page { items }, tag))
     }
 
-    /// The item of a key, deletes included.
+    /// Returns the entry for `key`, which may be a tombstone.
     pub(super) fn find(&self, key: &[u8]) -> Option<&Item> {
         let at = self.items.binary_search_by(|item| item.key.as_slice().cmp(key)).ok()?;
         self.items.get(at)
     }
 }
 
-/// Calls `visit` with every item of a page and returns the page's tag, if the tag holds.
+/// Calls `visit` for each entry of a page and returns the page's checksum, or `None` if the page is
+/// damaged.
 fn decode_items<'a>(
     page_key: &[u8],
     bytes: &'a [u8],
@@ -136,12 +137,12 @@ fn decode_items<'a>(
     Some(stated)
 }
 
-/// The bytes of an item's record in its segment.
+/// Returns the size of an entry's record in its segment, in bytes.
 pub(super) fn item_bytes<Key: AsRef<[u8]>>(subject: &[u8], item: &Item<Key>) -> u64 {
     record_bytes(subject.len(), item.key.as_ref().len(), item.value_bytes) as u64
 }
 
-/// sled's key of the page of `subject` that starts at `lower`.
+/// Returns the sled key of `subject`'s page that starts at key `lower`.
 pub(super) fn page_key(subject: &[u8], lower: &[u8]) -> Vec<u8> {
     let mut key = Vec::with_capacity(2 + subject.len() + lower.len());
     key.push(PAGE_PREFIX);
@@ -151,7 +152,7 @@ pub(super) fn page_key(subject: &[u8], lower: &[u8]) -> Vec<u8> {
     key
 }
 
-/// The subject of a page, from sled's key.
+/// Extracts the subject from a page's sled key.
 pub(super) fn page_subject(page_key: &[u8]) -> Option<&[u8]> {
     let (&[prefix, length], rest) = page_key.split_first_chunk::<2>()?;
     let length = usize::from(length);
@@ -161,18 +162,18 @@ pub(super) fn page_subject(page_key: &[u8]) -> Option<&[u8]> {
     rest.get(..length)
 }
 
-/// How far the index has come, and what it should hold.
+/// Index metadata: the position indexed so far, and totals for validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Meta {
     /// The segment that holds the end of the last batch indexed.
     pub(super) segment: u64,
-    /// Where that batch ends, bytes.
+    /// Byte offset at which the last indexed batch ends.
     pub(super) offset: u64,
     /// Sequence number of the next batch.
     pub(super) next_sequence: u64,
-    /// Live items.
+    /// Number of keys that have a value.
     pub(super) items: u64,
-    /// Sum of the tags of all pages: a page that sled lost or kept too long shows.
+    /// Wrapping sum of all page checksums, which detects lost or stale pages.
     pub(super) fingerprint: u64,
 }
 
@@ -198,13 +199,13 @@ impl Meta {
         (meta.encode() == bytes).then_some(meta)
     }
 
-    /// Reads it from sled: `None` if there is none or it is damaged.
+    /// Reads the metadata from sled. Returns `None` if it is missing or damaged.
     pub(super) fn load(db: &sled::Db) -> Result<Option<Meta>, sled::Error> {
         Ok(db.get(META_KEY)?.and_then(|bytes| Meta::decode(&bytes)))
     }
 }
 
-/// Why the index could not be read.
+/// Error reading the index.
 #[derive(Debug)]
 pub(super) enum IndexError {
     Damaged,
@@ -217,7 +218,7 @@ impl From<sled::Error> for IndexError {
     }
 }
 
-/// All pages, or those of one subject.
+/// Iterates over all index pages, or those of one subject.
 pub(super) fn pages(
     db: &sled::Db,
     subject: Option<&[u8]>,
@@ -231,8 +232,8 @@ pub(super) fn pages(
     })
 }
 
-/// Calls `visit(subject, item)` for everything, or everything of one subject, and returns the sum of the pages' tags:
-/// [`pages`] without a copy of each.
+/// Calls `visit(subject, item)` for all entries, or those of one subject, and returns the sum of
+/// the page checksums. Unlike [`pages`], it does not copy the entries.
 pub(super) fn each_item(
     db: &sled::Db,
     subject: Option<&[u8]>,
@@ -247,8 +248,8 @@ pub(super) fn each_item(
     Ok(tags)
 }
 
-/// [`each_item`] of everything; while a run of pages is read, another thread visits the one before: reading takes about
-/// as long as checking, and whoever starts a device waits for both.
+/// Like [`each_item`] for all subjects, but visits each chunk of pages on another thread while
+/// reading the next. Reading and checking take about equally long, and both delay startup.
 pub(super) fn each_item_beside(
     db: &sled::Db,
     mut visit: impl FnMut(&[u8], &Item<&[u8]>) + Send,
@@ -276,7 +277,7 @@ pub(super) fn each_item_beside(
     Ok(tags)
 }
 
-/// Calls `visit(subject, item)` for everything on a page and returns its tag.
+/// Calls `visit(subject, item)` for each entry of a page, and returns the page's checksum.
 fn each_item_of_page(
     key: &[u8],
     bytes: &[u8],
@@ -287,7 +288,7 @@ fn each_item_of_page(
     tag.ok_or(IndexError::Damaged)
 }
 
-/// The page that a key belongs to, if there is one.
+/// Returns the page whose key range covers `key`, if any.
 pub(super) fn find_page(
     db: &sled::Db,
     subject: &[u8],
@@ -300,16 +301,16 @@ pub(super) fn find_page(
     Ok(Some((key, page, tag)))
 }
 
-/// Changes to the index that belong to one batch (or, at a replay, to a run of them).
+/// Pending index changes for one batch or, during replay, for several.
 pub(super) struct Draft<'a> {
     db: &'a sled::Db,
-    /// Page and the tag it has in sled (0 if it is new).
+    /// Loaded pages, each with its current checksum in sled (0 for a new page).
     pages: BTreeMap<Vec<u8>, (Page, u64)>,
     changed: bool,
     items_delta: i64,
-    /// Change of the bytes in use, per segment, values and deletes together.
+    /// Change in live bytes per segment, including tombstones.
     pub(super) used_delta: BTreeMap<u64, i64>,
-    /// Change of the bytes in deletes.
+    /// Change in tombstone bytes.
     pub(super) deletes_delta: i64,
 }
 
@@ -334,7 +335,8 @@ impl<'a> Draft<'a> {
     }
 
     fn page(&mut self, subject: &[u8], key: &[u8]) -> Result<&mut Page, IndexError> {
-        // Pages are split only in `finish`, so the page that sled names is the right one within this draft too.
+        // Pages are split only in `finish`, so sled's page boundaries are also valid within this
+        // draft.
         let range = page_key(subject, &[])..=page_key(subject, key);
         let spans = |page: &Page| page.items.last().is_some_and(|last| key <= &last.key[..]);
         let (at, bytes) = match self.pages.range(range.clone()).next_back() {
@@ -356,17 +358,17 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// The item of a key with the changes made so far, deletes included.
+    /// Returns the entry for `key`, which may be a tombstone, taking pending changes into account.
     pub(super) fn get(&mut self, subject: &[u8], key: &[u8]) -> Result<Option<Item>, IndexError> {
         Ok(self.page(subject, key)?.find(key).cloned())
     }
 
-    /// Whether the key has a value with the changes made so far.
+    /// Returns whether `key` has a value, taking pending changes into account.
     pub(super) fn is_live(&mut self, subject: &[u8], key: &[u8]) -> Result<bool, IndexError> {
         Ok(self.get(subject, key)?.is_some_and(|item| item.deleted.is_none()))
     }
 
-    /// Puts in the place of a key's item what `next` makes of it.
+    /// Replaces a key's entry with the result of `next`, and updates the usage deltas.
     fn change(
         &mut self,
         subject: &[u8],
@@ -399,7 +401,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    /// A value of `value_bytes` was written (or copied) to `offset` of `segment`.
+    /// Records that a value of `value_bytes` was written or copied to `offset` in `segment`.
     pub(super) fn put(
         &mut self,
         subject: &[u8],
@@ -414,7 +416,7 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// A delete was written (or copied) to `offset` of `segment`.
+    /// Records that a tombstone was written or copied to `offset` in `segment`.
     pub(super) fn delete(
         &mut self,
         subject: &[u8],
@@ -423,7 +425,7 @@ impl<'a> Draft<'a> {
         offset: u64,
     ) -> Result<(), IndexError> {
         self.change(subject, key, |old| {
-            // Without an item no segment holds a value, and there is nothing to keep down.
+            // Without an index entry, no segment holds a value, so no tombstone is needed.
             let old = old?;
             let deleted = Some(old.deleted.unwrap_or(old.segment));
             let (key, first) = (key.to_vec(), old.first);
@@ -431,12 +433,13 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Drops a delete that no longer keeps anything down.
+    /// Removes a tombstone that no longer hides any value.
     pub(super) fn forget(&mut self, subject: &[u8], key: &[u8]) -> Result<(), IndexError> {
         self.change(subject, key, |_| None)
     }
 
-    /// The sled batch, one record per page, and the new meta record. `meta` states how far the index will have come.
+    /// Builds the sled batch, with one record per page, and the updated metadata. `meta` gives the
+    /// segment position that the batch brings the index to.
     pub(super) fn finish(&mut self, mut meta: Meta) -> (sled::Batch, Meta) {
         let mut batch = sled::Batch::default();
         for (key, (page, old_tag)) in std::mem::take(&mut self.pages) {
@@ -458,7 +461,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// Splits a page that has grown too long into pieces; each new one starts at its own first key.
+/// Splits an oversized page. Each new page is keyed by its first entry.
 fn split(key: Vec<u8>, mut page: Page) -> Vec<(Vec<u8>, Page)> {
     let bytes = |page: &Page| page.items.iter().map(|item| item.key.len() + 12).sum::<usize>();
     if page.items.len() < 2 || bytes(&page) <= PAGE_BYTES_MAX {

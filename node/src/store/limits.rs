@@ -1,28 +1,35 @@
 //! Store limits and their rationale. Relations between them are asserted at compile time.
 
-/// Longest subject, bytes. A subject is an author (34) or a bank (2) with a tag byte or two; 64 leaves room.
+/// Maximum subject length, in bytes. A subject is an author ID (34) or a bank number (2) plus a tag
+/// byte or two, so 64 leaves headroom.
 pub const SUBJECT_BYTES_MAX: usize = 64;
-/// Longest key within a subject, bytes. A key is a kind, a number and a hash (≤ 41); 64 leaves room.
+/// Maximum key length, in bytes. A key is a kind, a number and a hash (at most 41), so 64 leaves
+/// headroom.
 pub const KEY_BYTES_MAX: usize = 64;
-/// Longest value, bytes: the largest record that travels on a link fits with its envelope.
+/// Maximum value length, in bytes. Fits the largest record sent over a link, with its envelope.
 pub const VALUE_BYTES_MAX: usize = 64 * 1024;
-/// Most bytes of one batch as framed on disk. A batch is one write and one checksum in memory: 16 MiB is what a
-/// phone can spare, and holds 250 values of the longest kind.
+/// Maximum size of one batch as framed on disk, in bytes. A batch is built and checksummed in
+/// memory; a phone can spare 16 MiB, which holds 250 maximum-size values.
 pub const BATCH_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Most bytes of records in one frame: compaction may join a batch of the largest kind with what came before it.
+/// Maximum size of one frame's records, in bytes. Compaction may merge a maximum-size batch with
+/// the records before it.
 pub(super) const FRAME_BODY_BYTES_MAX: usize = 2 * BATCH_BYTES_MAX;
-/// Smallest segment that may be asked for, bytes: below this the directory grows faster than the data.
+/// Minimum configurable segment size, in bytes. Smaller segments would create too many files.
 pub const SEGMENT_BYTES_MIN: u64 = 16 * 1024;
-/// Largest segment that may be asked for, bytes: with one batch beyond it, every offset still fits 32 bits.
+/// Maximum configurable segment size, in bytes. Offsets still fit in 32 bits if one batch
+/// overshoots it.
 pub const SEGMENT_BYTES_MAX: u64 = 1024 * 1024 * 1024;
-/// Most segments of one store. At the default size this is 64 TiB; it bounds what a header's list can make us read.
+/// Maximum number of segments: 64 TiB at the default segment size. Bounds the read of a header's
+/// segment list.
 pub(super) const SEGMENTS_MAX: u32 = 1024 * 1024;
-/// A packed index page is split in two when it grows beyond this, bytes. Every batch that touches a page rewrites
-/// it, so it bounds the write for a subject with many keys; a usual author (ten items) needs a quarter of it.
+/// Size, in bytes, above which an index page is split. A batch rewrites every page that it touches,
+/// so this bounds write amplification for large subjects. A typical author (ten items) needs a
+/// quarter of it.
 pub(super) const PAGE_BYTES_MAX: usize = 2048;
-/// How many index pages a replay changes before it hands them to sled: bounds memory (a few MiB).
+/// Number of changed index pages at which replay flushes them to sled. Bounds memory use to a few
+/// MiB.
 pub(super) const REPLAY_PAGES_MAX: usize = 2048;
-/// How many findings a check or a salvage lists; beyond it they are counted only.
+/// Maximum number of problems listed by a check or a salvage. A check still counts the rest.
 pub(super) const FINDINGS_MAX: usize = 1000;
 
 const _: () = assert!(SUBJECT_BYTES_MAX <= u8::MAX as usize && KEY_BYTES_MAX <= u8::MAX as usize);

@@ -27,48 +27,48 @@ use super::salvage::salvage;
 use super::segment::{Segment, Step, fresh_key, list_segments, segment_path};
 use super::{Store, StoreOptions, Writer};
 
-/// A store that is in use is tried again for a second.
+/// A locked store is retried for one second in total.
 const LOCK_ATTEMPTS: u32 = 50;
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
 
-/// What [`Store::open`] found and did.
+/// Summary of the recovery that [`Store::open`] performed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenReport {
-    /// There was no store; an empty one was created.
+    /// Whether a new, empty store was created.
     pub created: bool,
-    /// What had to be done about the index.
+    /// The recovery that the index needed.
     pub index: IndexState,
-    /// Bytes cut off the end of the newest segment: a batch that was never acknowledged.
+    /// Bytes truncated from the newest segment, belonging to a batch that was never acknowledged.
     pub torn_bytes: u64,
-    /// Salvage mode only: what cannot be read, at most 1,000 places.
+    /// Unreadable regions, at most 1,000. Filled only in salvage mode.
     pub damage: Vec<Damage>,
 }
 
-/// What had to be done about the index.
+/// The recovery that the index needed when the store was opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IndexState {
-    /// Nothing: it had every batch.
+    /// The index was up to date.
     Fresh,
-    /// It lacked the newest batches, which were read from the segments.
+    /// The index lacked the newest batches, which were replayed from the segments.
     Replayed {
-        /// How many.
+        /// Number of batches replayed.
         batches: u64,
     },
-    /// It was built anew from the segments.
+    /// The index was rebuilt from the segments.
     Rebuilt {
-        /// Why the old one was of no use.
+        /// Why the old index was unusable.
         reason: &'static str,
     },
 }
 
-/// A place in the segments that cannot be read.
+/// An unreadable region of a segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     /// The segment file.
     pub path: PathBuf,
-    /// Where the damage starts, bytes; 0 if the whole file is missing or unreadable.
+    /// Byte offset of the damage; 0 if the whole file is missing or unreadable.
     pub offset: u64,
-    /// How many bytes until something readable follows.
+    /// Length of the unreadable region, in bytes.
     pub bytes: u64,
 }
 
@@ -91,7 +91,7 @@ pub(super) fn open(dir: &Path, options: StoreOptions) -> Result<(Store, OpenRepo
     }
 }
 
-/// Creates a directory that only its owner can enter, or closes an existing one to others.
+/// Creates an owner-only directory, or restricts the permissions of an existing one.
 fn private_directory(dir: &Path, barrier: Barrier) -> Result<(), OpenError> {
     let parents = dir.ancestors().skip(1);
     let missing = parents
@@ -110,7 +110,7 @@ fn private_directory(dir: &Path, barrier: Barrier) -> Result<(), OpenError> {
     }
     if barrier == Barrier::Full {
         sync_directory(dir)?;
-        // Every name on the way down that may be new.
+        // Fsync every ancestor that may have gained a new entry.
         for parent in parents.take(missing + 1) {
             sync_directory(parent)?;
         }
@@ -118,7 +118,8 @@ fn private_directory(dir: &Path, barrier: Barrier) -> Result<(), OpenError> {
     Ok(())
 }
 
-/// One process per store: the lock goes when the file is closed, however the process ends.
+/// Takes the store's exclusive file lock. The kernel releases it when the file is closed, even
+/// after a crash.
 fn take_lock(dir: &Path) -> Result<File, OpenError> {
     let path = dir.join("lock");
     let mut file = OpenOptions::new()
@@ -133,8 +134,8 @@ fn take_lock(dir: &Path) -> Result<File, OpenError> {
     // `File::try_lock` is unsupported on Android (rust-lang/rust#148325).
     while let Err(error) = flock(&file, FlockOperation::NonBlockingLockExclusive) {
         match error {
-            // Its holder may be just about to end; and a process that is being started anywhere in this one holds
-            // every open file for a moment.
+            // Retry: the holder may be about to exit, and a child process being spawned briefly
+            // inherits all open files.
             Errno::WOULDBLOCK if attempts < LOCK_ATTEMPTS => {
                 attempts += 1;
                 thread::sleep(LOCK_PAUSE);
@@ -170,7 +171,7 @@ fn open_whole(
     for id in list_segments(&segments_dir, true)? {
         segments.insert(id, Arc::new(Segment::open(&segments_dir, id, true)?));
     }
-    // Both take a while, and neither needs the other.
+    // Scan the newest segment while the index opens: both are slow, and they are independent.
     let (index, walked) = thread::scope(|scope| {
         let walking = segments.values().next_back().map(|head| scope.spawn(|| walk_head(head)));
         let index = open_index(&index_dir, &options, existed);
@@ -210,7 +211,7 @@ fn open_whole(
         return Err(missing(*id));
     }
     required.insert(head.id());
-    // Retired, and the removal of the file did not reach the disk.
+    // Delete retired segments whose removal was interrupted by a crash.
     let leftover: Vec<u64> = segments.keys().copied().filter(|id| !required.contains(id)).collect();
     for segment in leftover.iter().filter_map(|id| segments.remove(id)) {
         segment.remove(&segments_dir, options.barrier)?;
@@ -303,7 +304,8 @@ pub(super) fn remove_directory(dir: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// sled as it is, or empty if what is there cannot be opened; how far it had come; and why it is of no use if it is.
+/// Opens the index, recreating it empty if sled cannot read it. Also returns its metadata or, if
+/// there is none, the reason to rebuild it.
 fn open_index(
     dir: &Path,
     options: &StoreOptions,
@@ -340,7 +342,7 @@ fn open_index(
     }
 }
 
-/// Whether building the index anew would fail for the same reason.
+/// Returns whether rebuilding the index would fail with the same error.
 fn hopeless(error: &BarrierError) -> bool {
     let (BarrierError::Access { source, .. }
     | BarrierError::Sled { source: sled::Error::Io(source), .. }) = error
@@ -357,18 +359,19 @@ fn hopeless(error: &BarrierError) -> bool {
     )
 }
 
-/// What a walk through the newest segment found.
+/// Result of scanning the newest segment.
 struct HeadWalk {
-    /// Where the last whole batch ends, and the sequence number that comes next.
+    /// Byte offset at which the last intact batch ends.
     end: u64,
     next_sequence: u64,
     retired: BTreeSet<u64>,
-    /// Something that is no whole batch follows, and whether a whole one comes after it.
+    /// Whether invalid data follows the last intact batch.
     broken: bool,
+    /// Whether a later batch starts after the invalid data.
     goes_on: bool,
 }
 
-/// Reads the newest segment whole.
+/// Scans all frames of the newest segment.
 fn walk_head(head: &Segment) -> Result<HeadWalk, OpenError> {
     let mut retired = BTreeSet::new();
     let mut walk = head.walk(head.start(), head.header.first_sequence);
@@ -392,15 +395,16 @@ fn walk_head(head: &Segment) -> Result<HeadWalk, OpenError> {
     Ok(HeadWalk { end, next_sequence, retired, broken, goes_on })
 }
 
-/// Where the newest segment ends, and which segments it retired.
+/// State of the newest segment after recovery, including the segments that it retires.
 struct HeadEnd {
     torn_bytes: u64,
     next_sequence: u64,
     retired: BTreeSet<u64>,
 }
 
-/// A batch at the end of the newest segment that is not whole was never acknowledged, unless the index had it already or
-/// a later batch begins after it: batches are written one at a time.
+/// Truncates a torn batch at the end of the newest segment. Batches are written one at a time, so
+/// it was never acknowledged, unless the index includes it or a later batch follows. Those cases
+/// are reported as corruption.
 fn settle_head(
     head: &Segment,
     walked: HeadWalk,

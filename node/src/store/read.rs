@@ -8,16 +8,17 @@ use super::index::{self, Item};
 use super::segment::Segment;
 use super::{ReadError, Store, Values, read_item};
 
-/// Bytes between two places that are read along with them: about what a second call would cost.
+/// Largest gap between two records that is read through, in bytes. It costs about as much as a
+/// second system call.
 const GAP_BYTES_MAX: u64 = 8 * 1024;
-/// Bytes that one call reads at most, unless a single record is longer.
+/// Maximum size of one coalesced read, in bytes, unless a single record is larger.
 const RUN_BYTES_MAX: u64 = 1024 * 1024;
 
-/// Where a record lies: segment, offset, bytes.
+/// Location of a record: segment ID, offset and length in bytes.
 type RecordLocation = (u64, u64, usize);
 
 impl Store {
-    /// Every key of a subject with its value, ascending by key.
+    /// Returns a subject's key-value pairs, sorted by key.
     pub fn values(&self, subject: &[u8]) -> Result<Values, ReadError> {
         let mut items = Vec::new();
         for page in index::pages(self.index.db(), Some(subject)) {
@@ -35,7 +36,8 @@ impl Store {
                 found.and_then(|(segment, bytes)| read_item(segment, subject, &item, bytes));
             let value = match record {
                 Some(record) => Some(record.value.to_vec()),
-                // Moved by compaction or changed since the page was read, or damaged: asked alone.
+                // The record was moved, changed or damaged since the index was read; look it up
+                // again.
                 None => self.get(subject, &item.key)?,
             };
             values.extend(value.map(|value| (item.key, value)));
@@ -45,14 +47,14 @@ impl Store {
         Ok(values)
     }
 
-    /// Calls `visit(subject, key, value)` once for everything in the store at one moment between two batches, in the
-    /// order in which it lies on disk: the fastest way to read it all. The order means nothing else. A damaged
-    /// record ends it with an error; in salvage mode it is left out ([`Store::check`] names it).
+    /// Calls `visit(subject, key, value)` for every entry in a consistent snapshot of the store.
+    /// Entries come in disk order, which is the fastest but has no other meaning. A damaged record
+    /// causes an error; in salvage mode it is skipped, and [`Store::check`] reports it.
     pub fn for_each(&self, visit: impl FnMut(&[u8], &[u8], &[u8])) -> Result<(), ReadError> {
         self.visit(None, visit)
     }
 
-    /// [`Store::for_each`], of one subject: `visit(key, value)`.
+    /// Like [`Store::for_each`], but calls `visit(key, value)` for one subject only.
     pub fn for_each_of(
         &self,
         subject: &[u8],
@@ -105,7 +107,7 @@ fn end(place: &RecordLocation) -> u64 {
     place.1 + place.2 as u64
 }
 
-/// How many of these places, which ascend, one call reads.
+/// Returns how many of the leading sorted locations can be coalesced into one read.
 fn run(places: &[RecordLocation]) -> usize {
     let mut count = 1;
     while let (Some(first), Some(last), Some(next)) =
@@ -119,7 +121,8 @@ fn run(places: &[RecordLocation]) -> usize {
     count
 }
 
-/// Calls `visit` with every place, in order, and with its segment and bytes where they are there.
+/// Calls `visit` for each location in order, with its segment and bytes, or `None` if they are
+/// unavailable.
 fn read_places(
     mut places: &[RecordLocation],
     segment: impl Fn(u64) -> Option<Arc<Segment>>,
@@ -141,7 +144,7 @@ fn read_places(
                     visit(place, bytes.map(|bytes| (&**held, bytes)))?;
                 }
             }
-            // The file ends within: what lies before its end can be read alone.
+            // The file ends inside the coalesced range, so read the records one by one.
             (_, Some(held)) if now.len() > 1 => {
                 for place in now {
                     let read = held.read(place.1, place.2)?;

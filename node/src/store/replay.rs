@@ -15,7 +15,7 @@ use super::segment::{Segment, Step};
 
 pub(super) type Segments = BTreeMap<u64, Arc<Segment>>;
 
-/// What lies in the index, per segment.
+/// Live bytes per segment and total tombstone bytes, according to the index.
 #[derive(Default)]
 pub(super) struct SegmentUsage {
     pub(super) used: BTreeMap<u64, u64>,
@@ -33,15 +33,16 @@ impl SegmentUsage {
     }
 }
 
-/// What a look at the whole index gave.
+/// Result of validating the whole index.
 pub(super) enum IndexCheck {
     Sound(SegmentUsage),
     Useless(&'static str),
-    /// It names a place beyond the end of a segment.
+    /// The index points past the end of a segment.
     Beyond(PathBuf, u64),
 }
 
-/// Reads the whole index: every page whole, their sum as stated, every place within a segment that is there.
+/// Validates the whole index: page checksums, their sum, and that every location lies within an
+/// existing segment.
 pub(super) fn validate(
     db: &sled::Db,
     meta: &Meta,
@@ -79,7 +80,7 @@ pub(super) fn validate(
     })
 }
 
-/// The state of an index that has seen nothing.
+/// Returns the metadata of an empty index, positioned at the start of the first segment.
 pub(super) fn beginning(segments: &Segments) -> Meta {
     let first = segments.values().next();
     Meta {
@@ -91,8 +92,9 @@ pub(super) fn beginning(segments: &Segments) -> Meta {
     }
 }
 
-/// Brings the index from `meta` to the end of the newest segment and passes the barrier. With `damage` (salvage) it
-/// goes on behind what cannot be read and lists it there; without, that is an error.
+/// Replays batches from position `meta` to the end of the newest segment, and fsyncs the index. If
+/// `damage` is `Some` (salvage mode), unreadable regions are skipped and listed there; otherwise
+/// they are an error.
 pub(super) fn replay(
     index: &DurableSled,
     mut meta: Meta,

@@ -14,7 +14,8 @@ use super::replay::{SegmentUsage, Segments, beginning, replay};
 use super::segment::{Segment, Step, list_segments, segment_path};
 use super::{Store, StoreOptions};
 
-/// Opens what can be read, with an index of its own beside the store's; changes no file of the store.
+/// Opens the readable part of a store with a separate temporary index, leaving the store's own
+/// files unchanged.
 pub(super) fn salvage(
     dir: &Path,
     segments_dir: &Path,

@@ -17,7 +17,7 @@ use super::limits::FRAME_BODY_BYTES_MAX;
 
 const WINDOW_BYTES: usize = 1024 * 1024;
 
-/// An open segment file. `length` is the end of its last whole frame.
+/// An open segment file. `length` is the end of its last complete frame.
 #[derive(Debug)]
 pub(super) struct Segment {
     pub(super) header: Header,
@@ -27,12 +27,13 @@ pub(super) struct Segment {
     length: AtomicU64,
 }
 
-/// The file name of a segment.
+/// Returns the path of segment `id`.
 pub(super) fn segment_path(dir: &Path, id: u64) -> PathBuf {
     dir.join(format!("{id:016x}.segment"))
 }
 
-/// The segment ids in a directory, ascending. Unfinished new segments (never used) are removed if `clean`.
+/// Lists the segment IDs in a directory, ascending. If `clean` is set, removes temporary files left
+/// by an interrupted segment creation.
 pub(super) fn list_segments(dir: &Path, clean: bool) -> Result<Vec<u64>, Failure> {
     let mut ids = Vec::new();
     for entry in fs::read_dir(dir).map_err(Failure::at("list", dir))? {
@@ -51,8 +52,8 @@ pub(super) fn list_segments(dir: &Path, clean: bool) -> Result<Vec<u64>, Failure
 }
 
 impl Segment {
-    /// Creates a segment: its header is durable under a temporary name before it gets its own, so that a file with a
-    /// segment's name always has a whole header.
+    /// Creates a segment atomically: the header is fsynced under a temporary name, then renamed, so
+    /// a segment file always has a complete header.
     pub(super) fn create(dir: &Path, header: Header, barrier: Barrier) -> Result<Segment, Failure> {
         let path = segment_path(dir, header.id);
         let new_path = path.with_extension("new");
@@ -77,7 +78,8 @@ impl Segment {
         Ok(Segment { header, path, file, header_bytes, length: AtomicU64::new(header_bytes) })
     }
 
-    /// Opens an existing segment; `length` is the file's until [`Segment::set_length`].
+    /// Opens an existing segment. `length` is the file size until [`Segment::set_length`] is
+    /// called.
     pub(super) fn open(dir: &Path, id: u64, writable: bool) -> Result<Segment, OpenError> {
         let path = segment_path(dir, id);
         let file = OpenOptions::new()
@@ -120,7 +122,7 @@ impl Segment {
         self.header.id
     }
 
-    /// Where its first frame starts.
+    /// Returns the offset of the first frame.
     pub(super) fn start(&self) -> u64 {
         self.header_bytes
     }
@@ -133,7 +135,7 @@ impl Segment {
         self.length.store(length, Ordering::Release);
     }
 
-    /// Appends one frame at the end and, with the barrier, makes it durable.
+    /// Appends one frame, and fsyncs it unless the barrier is off.
     pub(super) fn append(&self, frame: &[u8], barrier: Barrier) -> Result<(), Failure> {
         let offset = self.length();
         self.file.write_all_at(frame, offset).map_err(Failure::at("write", &self.path))?;
@@ -144,7 +146,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Cuts a torn tail off, durably.
+    /// Durably truncates a torn tail.
     pub(super) fn truncate(&self, length: u64, barrier: Barrier) -> Result<(), Failure> {
         self.file.set_len(length).map_err(Failure::at("truncate", &self.path))?;
         if barrier == Barrier::Full {
@@ -163,7 +165,8 @@ impl Segment {
         Ok(())
     }
 
-    /// The bytes at `offset`, or `None` beyond the end.
+    /// Reads `bytes` bytes at `offset`. Returns `None` if the range extends past the end of the
+    /// file.
     pub(super) fn read(&self, offset: u64, bytes: usize) -> Result<Option<Vec<u8>>, Failure> {
         let mut buffer = vec![0; bytes];
         match self.file.read_exact_at(&mut buffer, offset) {
@@ -173,12 +176,13 @@ impl Segment {
         }
     }
 
-    /// A reader for many neighbouring places.
+    /// Returns a buffered reader for nearby offsets.
     pub(super) fn window(&self) -> Window<'_> {
         Window { segment: self, start: 0, bytes: Vec::new() }
     }
 
-    /// A walk over the frames from `offset` to the end, expecting `sequence` first.
+    /// Returns a cursor over the frames from `offset`, where sequence number `sequence` is
+    /// expected.
     pub(super) fn walk(&self, offset: u64, sequence: u64) -> Walk<'_> {
         Walk { window: self.window(), offset, sequence }
     }
@@ -195,7 +199,7 @@ fn sync_dir(dir: &Path) -> Result<(), Failure> {
     })
 }
 
-/// Reads neighbouring places of a segment through one buffer.
+/// Buffered reader for nearby offsets in a segment.
 pub(super) struct Window<'a> {
     segment: &'a Segment,
     start: u64,
@@ -203,7 +207,7 @@ pub(super) struct Window<'a> {
 }
 
 impl Window<'_> {
-    /// The bytes at `offset`, or `None` where they reach beyond the segment's length.
+    /// Returns `bytes` bytes at `offset`, or `None` if the range extends past the segment's length.
     pub(super) fn get(&mut self, offset: u64, bytes: usize) -> Result<Option<&[u8]>, Failure> {
         let (end, length) = (offset + bytes as u64, self.segment.length());
         if end > length {
@@ -226,23 +230,23 @@ impl Window<'_> {
     }
 }
 
-/// A walk over the frames of one segment.
+/// A cursor over the frames of one segment.
 pub(super) struct Walk<'a> {
     window: Window<'a>,
     pub(super) offset: u64,
     pub(super) sequence: u64,
 }
 
-/// What a walk meets next.
+/// Result of advancing a frame cursor.
 pub(super) enum Step<'a> {
     Frame(Frame<'a>),
     /// The segment ends exactly here.
     End,
-    /// No whole frame with the expected sequence number starts here.
+    /// No intact frame with the expected sequence number starts here.
     Broken,
 }
 
-/// A whole frame whose tags hold.
+/// A complete frame with valid checksums.
 pub(super) struct Frame<'a> {
     segment: &'a Segment,
     body_offset: u64,
@@ -250,7 +254,7 @@ pub(super) struct Frame<'a> {
 }
 
 impl<'a> Walk<'a> {
-    /// Steps over one frame.
+    /// Reads the next frame and advances past it.
     pub(super) fn step(&mut self) -> Result<Step<'_>, Failure> {
         let (segment, offset) = (self.window.segment, self.offset);
         if offset == segment.length() {
@@ -281,8 +285,8 @@ impl<'a> Walk<'a> {
         Ok(bytes.and_then(|bytes| FrameHeader::decode(&key, offset, bytes)))
     }
 
-    /// After `Broken`: looks for a later frame whose opening holds, and moves there if there is one. A chosen value
-    /// cannot pass for one, because the tags are keyed and bound to their place.
+    /// After `Step::Broken`, seeks to the next valid frame header and returns whether there is one.
+    /// A crafted value cannot imitate a header, because checksums are keyed and cover the offset.
     pub(super) fn resynchronise(&mut self) -> Result<bool, Failure> {
         let segment = self.window.segment;
         let mut from = self.offset + 1;
@@ -291,7 +295,7 @@ impl<'a> Walk<'a> {
             let Some(bytes) = self.window.get(from, take)? else { return Ok(false) };
             let found = find_frame_magic(bytes, 0);
             let Some(at) = found else {
-                // The magic may lie across the border of two windows.
+                // Overlap the windows, because the magic number may straddle their boundary.
                 from += (take as u64).saturating_sub(3).max(1);
                 continue;
             };
@@ -310,8 +314,8 @@ impl<'a> Walk<'a> {
         Ok(false)
     }
 
-    /// After `Broken`, for salvage: the records at the start of the broken frame that hold on their own, copied out
-    /// with their offsets.
+    /// After `Step::Broken`, in salvage mode, returns copies of the damaged frame's leading records
+    /// that have valid checksums, with their offsets.
     pub(super) fn intact_records(&mut self) -> Result<Vec<(u64, Vec<u8>)>, Failure> {
         let segment = self.window.segment;
         let mut at = self.offset + FRAME_OPENING_BYTES as u64;
@@ -329,8 +333,8 @@ impl<'a> Walk<'a> {
 }
 
 impl<'a> Frame<'a> {
-    /// Calls `visit` with each record and its offset in the segment; false if a record inside is malformed, which a
-    /// frame that we wrote never has.
+    /// Calls `visit` with each record and its offset in the segment. Returns `false` at a malformed
+    /// record, which the store itself never writes.
     pub(super) fn records<E>(
         &self,
         mut visit: impl FnMut(u64, Record<'a>) -> Result<(), E>,
@@ -349,7 +353,7 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// A fresh key for a segment's checksums.
+/// Generates a random key for a segment's checksums.
 pub(super) fn fresh_key() -> Result<super::codec::TagKey, Failure> {
     let mut key = [0; 32];
     getrandom::fill(&mut key).map_err(|error| Failure {

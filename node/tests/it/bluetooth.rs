@@ -1,10 +1,10 @@
-//! Bluetooth where there is none: what a person is told, and that everything else goes on. What it
-//! does where there is some is shown in a guest with a real daemon (`hundi-testnet ble`).
+//! Behaviour without a Bluetooth adapter: the errors shown, and that payments still work. Real
+//! Bluetooth is tested in a virtual machine with BlueZ (`hundi-testnet ble`).
 
 use crate::device::{Device, TestBank};
 use hundi_ledger::request::PaymentRequest;
 
-/// An enrolled device that looks for its adapter on a bus that is not there.
+/// Starts an enrolled device with a nonexistent D-Bus address, so that it finds no adapter.
 fn enrolled(parent: &std::path::Path, name: &str, bank: &TestBank, args: &[&str]) -> Device {
     let mut device = Device::new(parent, name, bank);
     device.set("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nowhere/bus");
@@ -43,7 +43,7 @@ fn a_device_without_bluetooth_says_how_to_have_it() {
     assert!(told.contains("--ble"), "{told}");
 }
 
-/// A payer whose request names a session pays all the same, and is told what it lacks.
+/// A payer without Bluetooth can still pay a request that offers it, and is told how to enable it.
 #[test]
 fn a_payer_without_bluetooth_is_told_that_the_payee_is_near() {
     let dir = tempfile::tempdir().unwrap();

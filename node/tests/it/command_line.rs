@@ -1,5 +1,4 @@
-//! The command line as a person uses it: two devices that pay each other, and everything that a
-//! person can get wrong, each with a message that says what to do.
+//! End-to-end CLI tests: payments between two devices, and the error messages for user mistakes.
 
 use crate::device::{Device, TestBank, now};
 use hundi_api::wallet::History;
@@ -17,7 +16,7 @@ fn enrolled(parent: &std::path::Path, name: &str, bank: &TestBank) -> Device {
     device
 }
 
-/// The address at which a running device can be dialled.
+/// Returns a running device's listen address.
 fn address(device: &Device) -> String {
     let status = device.await_json(&["status"], |status| status["listen"][0].is_string());
     status["listen"][0].as_str().unwrap().to_owned()
@@ -66,7 +65,7 @@ fn two_devices_pay_each_other_and_a_file_carries_it_on() {
     let rest = part(&format!("&after={}", first.next.unwrap()));
     assert_eq!((first.payments.len(), rest.payments.len(), rest.next), (2, 1, None));
 
-    // A third device that has met nobody takes everything from a file.
+    // A third device with no peers imports everything from a file.
     let carried = dir.path().join("carried");
     asha.json(&["export", carried.to_str().unwrap()]);
     let far = enrolled(dir.path(), "far", &bank);
@@ -108,7 +107,7 @@ fn payments_survive_a_killed_daemon() {
     ravi.start(&[]);
     let again = asha.json(&["pay", &uri, "--wait", "0"]);
     assert_eq!(again["id"], signed["id"], "resumed after a crash, not paid again");
-    // Both listen elsewhere now: a file carries the payment, and its receipt back.
+    // Both daemons have new ports, so transfer the payment and its receipt by file.
     let (there, back) = (dir.path().join("there"), dir.path().join("back"));
     asha.json(&["export", there.to_str().unwrap()]);
     ravi.json(&["import", there.to_str().unwrap()]);
@@ -209,7 +208,7 @@ fn keys_that_others_can_read_are_refused() {
     assert!(told.contains("chmod 600"), "{told}");
 }
 
-/// The shell leaves `~` behind a `=`, and a variable that a script sets to nothing says nothing.
+/// The shell does not expand `~` after `--dir=`, and an empty environment variable counts as unset.
 #[test]
 fn a_directory_is_found_as_people_write_it() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! A bank that signs what it is asked to, and real `hundi` processes in directories of their
-//! own, for the tests of the command line.
+//! Fixtures for the CLI tests: a test bank that signs any grant, and real `hundi` processes with
+//! their own data directories.
 
 use hundi_ledger::id::{AuthorId, SealingKey};
 use hundi_people::{Issuer, amount};
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// A bank whose records reach devices as files.
+/// A test bank whose signed records are delivered to devices as files.
 pub(crate) struct TestBank(pub(crate) Issuer);
 
 impl TestBank {
@@ -24,7 +24,8 @@ impl TestBank {
         path
     }
 
-    /// A file with the certificate, an enrolment grant and a grant of 1,000.00 INR for a device.
+    /// Writes an import file with the bank's certificate, an enrolment grant and a 1,000.00 INR
+    /// spending grant for `device`.
     pub(crate) fn write_grants(&self, device: &Device) -> PathBuf {
         let id = device.json(&["id"]);
         let author: AuthorId = id["author"].as_str().unwrap().parse().unwrap();
@@ -35,7 +36,8 @@ impl TestBank {
         path
     }
 
-    /// The certificate, and grants of an author by serial and limit, as items. Half of a limit may go to one payee.
+    /// Returns the encoded certificate, and a spending grant for each `(serial, limit)` pair. Each
+    /// grant's per-payment cap is half its limit.
     pub(crate) fn items(
         &self,
         author: AuthorId,
@@ -66,12 +68,12 @@ pub(crate) struct Device {
 }
 
 impl Device {
-    /// A directory in which nothing has been set up.
+    /// Creates a device whose data directory is not initialised.
     pub(crate) fn bare(parent: &Path, name: &str) -> Self {
         Self { dir: parent.join(name), environment: Vec::new(), daemon: None }
     }
 
-    /// A device of the bank's network.
+    /// Creates a device initialised for the bank's network.
     pub(crate) fn new(parent: &Path, name: &str, bank: &TestBank) -> Self {
         let device = Self::bare(parent, name);
         let genesis = bank.write_genesis(parent);
@@ -79,12 +81,12 @@ impl Device {
         device
     }
 
-    /// Sets a variable of the environment of whatever runs from now on.
+    /// Sets an environment variable for all later commands.
     pub(crate) fn set(&mut self, name: &'static str, value: &'static str) {
         self.environment.push((name, value));
     }
 
-    /// The program as a service begins: with 1,024 files that it may open.
+    /// Builds a `hundi` command with a service's default limit of 1,024 open files.
     fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new("sh");
         command.args(["-c", "ulimit -Sn 1024 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_hundi")]);
@@ -93,7 +95,7 @@ impl Device {
         command
     }
 
-    /// Runs a command to its end.
+    /// Runs a command to completion.
     pub(crate) fn run(&self, args: &[&str]) -> Output {
         self.command(args).stdin(Stdio::null()).output().unwrap()
     }
@@ -108,7 +110,8 @@ impl Device {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
-    /// Runs a command that must fail with `exit`, in both forms, and says what it told a person.
+    /// Runs a command, asserts that it exits with `exit` and prints nothing on standard output, and
+    /// returns its standard error.
     pub(crate) fn refused(&self, args: &[&str], exit: i32) -> String {
         let output = self.run(args);
         let told = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -117,7 +120,7 @@ impl Device {
         told
     }
 
-    /// Starts the daemon and waits until it answers.
+    /// Starts the daemon and waits until it responds.
     pub(crate) fn start(&mut self, args: &[&str]) {
         let mut all = vec!["run", "--listen", "127.0.0.1:0", "--no-mdns"];
         all.extend(args);
@@ -132,16 +135,16 @@ impl Device {
         }
     }
 
-    /// Ends the daemon the hard way.
+    /// Kills the daemon with `SIGKILL`.
     pub(crate) fn kill(&mut self) {
         if let Some(mut child) = self.daemon.take() {
-            // Already ended otherwise.
+            // Killing fails only if the process has already exited.
             drop(child.kill());
             drop(child.wait());
         }
     }
 
-    /// Polls a question until its answer satisfies, within a bound that only a failure reaches.
+    /// Polls a command until its JSON output satisfies `holds`. Panics after a generous timeout.
     pub(crate) fn await_json(&self, args: &[&str], holds: impl Fn(&Value) -> bool) -> Value {
         let until = Instant::now() + PATIENCE;
         loop {

@@ -1,4 +1,5 @@
-//! A device that nobody uses: it sleeps, and whoever connects to it and says nothing is in nobody's way.
+//! Idle behaviour: an unused daemon rarely wakes, and silent connections do not lock out other
+//! clients.
 
 use crate::device::{Device, TestBank};
 use hundi_node::home::Home;
@@ -9,14 +10,14 @@ use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-/// Connections that say nothing: more than the files that a service may open at first.
+/// Number of silent connections per listener: more than a service's default open-file limit.
 const SILENT: usize = 1_100;
-/// For so long a device has to be quiet.
+/// Length of the period in which wake-ups are counted.
 const WHILE: Duration = Duration::from_secs(5);
-/// How often its threads may wake meanwhile, all together.
+/// Maximum wake-ups of all threads together in one sample period.
 const WAKES_MAX: u64 = 10;
 
-/// How often the threads of a process have waited for something until now.
+/// Returns the total voluntary context switches of a process's threads.
 fn waits(pid: u32) -> u64 {
     let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
     let waits = |task: &Path| -> Option<u64> {
@@ -47,7 +48,7 @@ fn a_device_that_nobody_uses_sleeps() {
 
 #[test]
 fn many_silent_connections_keep_nobody_out() {
-    // This test holds the other end of each.
+    // This process holds the client end of every connection.
     assert!(open_files() > 3 * SILENT as u64, "too few files for this test");
     let dir = tempfile::tempdir().unwrap();
     let mut device = Device::new(dir.path(), "device", &TestBank::new("market"));
@@ -57,7 +58,7 @@ fn many_silent_connections_keep_nobody_out() {
     let silent = [api.as_str(), status["listen"][0].as_str().unwrap()].map(|place| {
         (0..SILENT).map(|_| TcpStream::connect(place).unwrap()).collect::<Vec<TcpStream>>()
     });
-    // A command comes after all of them.
+    // The API still serves a command while all the connections are open.
     device.json(&["status"]);
     drop(silent);
     device.json(&["status"]);

@@ -1,10 +1,10 @@
-//! Keys stay where they were made (invariant I7): not in what a device hands on, not in its store,
-//! and a directory restored without them says what to do instead of signing from an old state.
+//! Private keys never leave their file (invariant I7): they are in neither exports nor the store. A
+//! directory restored without them fails with advice instead of signing from stale state.
 
 use crate::device::{Device, TestBank};
 use std::path::{Path, PathBuf};
 
-/// Every file below a directory.
+/// Lists all files under a directory, recursively.
 fn files(dir: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
@@ -58,7 +58,7 @@ fn no_key_leaves_its_file_and_a_restored_backup_signs_nothing() {
         }
     }
 
-    // What a backup tool that honours the mark brings back.
+    // Simulate a restore by a backup tool that honours `CACHEDIR.TAG`.
     assert!(device.dir.join("keys/CACHEDIR.TAG").is_file());
     let restored = Device::bare(dir.path(), "restored");
     copy(&device.dir, &restored.dir);

@@ -1,4 +1,5 @@
-//! A bare request code that follows its payee's named request, as in `pay=…#HUNDI:…`.
+//! Parsing of links in which a bare request code follows a request that carries the payee's name,
+//! as in `pay=…#HUNDI:…`.
 
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{AuthorId, BankNumber, PublicKey, RequestId, SealingKey};
@@ -9,7 +10,8 @@ use hundi_service::link;
 
 const NAME: &str = "शर्मा किराना";
 
-/// A request of the payee with this seed, and the same with its card.
+/// Returns a request from the payee with this seed, and its link text with the payee's bank-signed
+/// name.
 fn request(bank: &Issuer, seed: u8) -> (PaymentRequest, String) {
     let request = PaymentRequest {
         version: REQUEST_VERSION,

@@ -1,4 +1,5 @@
-//! The store through its public interface: what it keeps, what it refuses, what it says when something is wrong.
+//! Store tests through the public interface: persistence, limits, recovery, compaction and error
+//! reporting.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,7 +12,7 @@ use hundi_node::store::{
 };
 
 pub(crate) fn options() -> StoreOptions {
-    // Nothing here cuts the power; `hundi-testnet power-cut` does.
+    // Skip fsync: power loss is tested by `hundi-testnet power-cut`.
     StoreOptions { segment_bytes: 16 * 1024, barrier: Barrier::Off, ..StoreOptions::default() }
 }
 
@@ -23,7 +24,7 @@ pub(crate) fn delete(subject: &[u8], key: &[u8]) -> Write {
     Write::Delete { subject: subject.to_vec(), key: key.to_vec() }
 }
 
-/// What a store holds, by subject and key.
+/// A store's values, by subject and key.
 pub(crate) type Contents = BTreeMap<(Vec<u8>, Vec<u8>), Vec<u8>>;
 
 pub(crate) fn contents(store: &Store) -> Contents {
@@ -148,7 +149,8 @@ fn only_the_owner_can_read_the_files() {
     while let Some(path) = queue.pop() {
         let metadata = fs::metadata(&path).unwrap();
         let expected = if metadata.is_dir() { 0o700 } else { 0o600 };
-        // sled makes short-lived files of its own kind; its directory keeps others out of them.
+        // sled creates temporary snapshot files with default permissions; its directory's mode
+        // protects them.
         let sled_own = path.file_name().unwrap().to_str().unwrap().starts_with("snap.");
         assert!(
             sled_own || metadata.permissions().mode() & 0o777 == expected,
@@ -271,7 +273,7 @@ fn damage_is_named_and_salvage_reads_the_rest() {
     let segment = segment_files(dir.path())[1].clone();
     flip(&segment, 3000);
 
-    // With the index whole the damage shows where it is read, and in the check.
+    // With an intact index, the damage is reported on reading that record and by the check.
     let (store, _) = open(dir.path());
     let unreadable: Vec<u8> = (0..60)
         .filter(|n| matches!(store.get(b"s", &[*n]), Err(ReadError::Corrupt { .. })))
@@ -282,7 +284,8 @@ fn damage_is_named_and_salvage_reads_the_rest() {
     assert!(store.for_each(|_, _, _| ()).is_err());
     drop(store);
 
-    // Without it the segments have to be read, and nothing is dropped in silence.
+    // Without the index, opening must scan the segments, and fails rather than silently dropping
+    // data.
     fs::remove_dir_all(dir.path().join("index")).unwrap();
     for _ in 0..2 {
         match Store::open(dir.path(), options()) {
@@ -304,7 +307,7 @@ fn damage_is_named_and_salvage_reads_the_rest() {
     }
     assert!(matches!(store.commit(&[put(b"a", b"a", b"a")]), Err(CommitError::Salvage { .. })));
     drop(store);
-    // Salvage changed nothing: the damage is still refused.
+    // Salvage changed nothing, so a normal open still fails.
     assert!(matches!(Store::open(dir.path(), options()), Err(OpenError::Corrupt { .. })));
 }
 
@@ -346,14 +349,14 @@ fn a_value_that_looks_like_a_batch_does_not_pass_for_one() {
     let (store, _) = open(dir.path());
     store.commit(&[put(b"s", b"1", b"one")]).unwrap();
     let bytes = fs::read(&segment_files(dir.path())[0]).unwrap();
-    // A peer replays a batch of ours, and makes one up.
+    // A malicious value that contains a copy of a real frame and a forged frame header.
     let mut crafted = bytes[80..].to_vec();
     crafted.extend_from_slice(b"hfrm\x10\0\0\0\x02\0\0\0\0\0\0\0");
     crafted.extend_from_slice(&[0; 64]);
     let length = bytes.len();
     store.commit(&[put(b"s", b"2", &crafted)]).unwrap();
     drop(store);
-    // The power fails while that batch is written: it was never acknowledged, so the index has no part of it.
+    // Simulate power loss during that write: the batch is torn and was never indexed.
     fs::remove_dir_all(dir.path().join("index")).unwrap();
     let path = &segment_files(dir.path())[0];
     let whole = fs::read(path).unwrap();
@@ -367,7 +370,7 @@ fn a_value_that_looks_like_a_batch_does_not_pass_for_one() {
 fn compaction_bounds_the_disk_and_loses_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
-    // Some things stay for good, among many that come and go, are overwritten, and come back.
+    // Mix permanent keys with many that are overwritten, deleted and recreated.
     let mut largest = 0;
     for round in 0..400u32 {
         let mut batch = vec![put(b"kept", &round.to_le_bytes(), &[1; 20])];
@@ -386,7 +389,7 @@ fn compaction_bounds_the_disk_and_loses_nothing() {
     let expected = contents(&store);
     assert_eq!(store.keys(b"kept").unwrap().len(), 400);
     drop(store);
-    // Nothing that was deleted comes back when only the segments are left.
+    // Deleted keys must not reappear after an index rebuild.
     fs::remove_dir_all(dir.path().join("index")).unwrap();
     let (store, _) = open(dir.path());
     assert_eq!(contents(&store), expected);
@@ -433,7 +436,8 @@ fn reads_beside_commits_and_compaction_find_everything() {
         scope.spawn(reader);
         let mut freed = 0;
         for round in 0..300u32 {
-            // What stays is written again and again between what goes, so that all of it keeps moving.
+            // Interleave rewrites of the fixed keys with garbage, so that compaction keeps moving
+            // them.
             let n = round as u8 % 30;
             let batch = [put(b"fixed", &[n], &[n; 500]), put(b"passing", b"", &[1; 1000])];
             store.commit(&batch).unwrap();

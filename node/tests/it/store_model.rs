@@ -1,4 +1,5 @@
-//! The store against a map: random batches, reopening, lost and old indexes, compaction, torn tails, flipped bits.
+//! Model-based and fault-injection tests that compare the store with a map: random batches,
+//! reopening, lost indexes, compaction, torn tails and flipped bits.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,8 @@ use proptest::prelude::*;
 
 use crate::store::{Contents, contents, options, put};
 
-/// Frame, two records, and what they hold: 24 + (15 + 4 + 100) + (15 + 1) + 16.
+/// Size of the batch that `Action::Tear` cuts: frame header, two records and checksum, 24 + (15 +
+/// 4 + 100) + (15 + 1) + 16.
 const TORN_BATCH_BYTES: u64 = 175;
 
 #[derive(Clone, Debug)]
@@ -17,7 +19,8 @@ enum Action {
     Compact(u64),
     Reopen,
     LoseIndex,
-    /// Cut the last batch at this share of its bytes (of 256), as if the power had failed while it was written.
+    /// Truncates the last batch to this many 256ths of its size, simulating power loss during the
+    /// write.
     Tear(u8),
 }
 
@@ -98,7 +101,7 @@ proptest! {
                     let after = head(dir.path());
                     drop(store);
                     fs::remove_dir_all(dir.path().join("index")).unwrap();
-                    // A new segment was begun if the batch did not fit; then it is the first in it.
+                    // If the batch did not fit, it is the first one in a new segment.
                     let kept = if after.0 == before.0 { before.1 } else { after.1 - TORN_BATCH_BYTES };
                     let length = kept + (after.1 - kept) * u64::from(share) / 256;
                     cut(&after.0, length);
@@ -135,7 +138,8 @@ proptest! {
     }
 }
 
-/// A small store of three batches; returns what it holds, its file, and where the last batch starts.
+/// Creates a store with three batches. Returns its contents before the last batch, the segment's
+/// path and the last batch's offset.
 fn three_batches(dir: &Path) -> (Contents, PathBuf, u64) {
     let (store, _) = Store::open(dir, options()).unwrap();
     store.commit(&[put(b"a", b"1", b"one"), put(b"b", b"2", b"two")]).unwrap();
@@ -152,7 +156,7 @@ fn a_tail_torn_at_any_byte_is_cut_off_whole() {
     let (kept, path, start) = three_batches(dir.path());
     let whole = fs::read(&path).unwrap();
     for length in start..whole.len() as u64 {
-        // Cut short, and with the rest never written (zeros), as a file system may leave it.
+        // Test both a short file and a zero-filled tail, as a file system may leave either.
         for zeros in [false, true] {
             fs::remove_dir_all(dir.path().join("index")).unwrap();
             let mut torn = whole[..length as usize].to_vec();
@@ -178,7 +182,7 @@ fn an_acknowledged_batch_that_is_torn_is_damage() {
     let dir = tempfile::tempdir().unwrap();
     let (_, path, start) = three_batches(dir.path());
     let whole = fs::read(&path).unwrap();
-    // The index knows that the last batch was acknowledged.
+    // The index shows that the last batch was acknowledged.
     for length in (start..whole.len() as u64).step_by(7) {
         fs::write(&path, &whole[..length as usize]).unwrap();
         match Store::open(dir.path(), options()) {
@@ -204,7 +208,8 @@ fn no_flipped_bit_is_read_as_something_else() {
         let mut damaged = whole.clone();
         damaged[at] ^= 1 << (at % 8);
         fs::write(&path, &damaged).unwrap();
-        // The index is there and the newest segment is read whole at opening: any bit shows.
+        // With the index present, opening scans the whole newest segment and detects any flipped
+        // bit.
         match Store::open(dir.path(), options()) {
             Err(OpenError::Corrupt { path: named, offset, .. }) => {
                 assert!(named == path && offset <= at as u64, "{at} {offset}");
@@ -212,7 +217,7 @@ fn no_flipped_bit_is_read_as_something_else() {
             Err(OpenError::Format { .. }) => assert!((8..10).contains(&at), "{at}"),
             other => panic!("{at}: {other:?}"),
         }
-        // Salvage shows what still holds, and nothing that was never written.
+        // Salvage returns only values that were really written.
         let salvage = hundi_node::store::StoreOptions { salvage: true, ..options() };
         if let Ok((store, report)) = Store::open(dir.path(), salvage) {
             assert_eq!(report.damage.len(), 1, "{at}");
@@ -222,7 +227,8 @@ fn no_flipped_bit_is_read_as_something_else() {
             }
         }
     }
-    // In the last batch, without the index, it cannot be told from a torn tail: cut off, but reported.
+    // Without the index, damage in the last batch looks like a torn tail: it is truncated and
+    // reported.
     for at in [start as usize, start as usize + 40, whole.len() - 1] {
         fs::remove_dir_all(dir.path().join("index")).unwrap();
         let mut damaged = whole.clone();

@@ -1,5 +1,5 @@
-//! A device whose store cannot be read any more stops. To go on as if nothing were stored there
-//! would make what it knows durably wrong.
+//! Daemon shutdown, on request and on store read errors. Treating unreadable data as missing would
+//! persist wrong state.
 
 use crate::device::TestBank;
 use hundi_engine::ask;
@@ -11,7 +11,7 @@ use hundi_node::engine::Config as EngineConfig;
 use hundi_node::engine::output::Published;
 use std::path::Path;
 
-/// Changes what the segments hold, behind the back of the store that has them open.
+/// Corrupts the segment files while the store has them open.
 fn damage(store: &Path) {
     let mut pending = vec![store.to_path_buf()];
     let mut segments = Vec::new();
@@ -41,7 +41,7 @@ fn config(bank: &TestBank, store: &Path) -> Config {
         mdns: false,
         reach: None,
         bluetooth: None,
-        // Every author is read from the store when it is asked for.
+        // Disable the author cache, so that every lookup reads from the store.
         engine: EngineConfig { resident_authors: 0, ..EngineConfig::default() },
         free_bytes_min: 0,
     }

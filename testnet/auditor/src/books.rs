@@ -1,29 +1,29 @@
-//! A bank's books, added up anew from the postings of its journal: balances, and what each entry and
-//! each grant was paid.
+//! Replays a bank's journal postings to recompute account balances and the amounts paid per log
+//! entry and per spending grant.
 
 use crate::facts::{Account, BankFacts, Posting, Transaction};
 use crate::records::Author;
 use std::collections::BTreeMap;
 
-/// What an entry was paid.
+/// Amounts that the journal shows as paid for one log entry, in minor units.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Paid {
-    /// Out of reserves.
+    /// Net amount paid from the payer's reserves.
     pub(crate) reserve: i128,
-    /// Beyond them, as a claim on the offender.
+    /// Net amount paid from the bank's guarantee, and booked as a claim on the double spender.
     pub(crate) guarantee: i128,
-    /// The most that both ever came to.
+    /// Highest value that `reserve + guarantee` has ever reached.
     pub(crate) most: i128,
-    /// The most that was ever out of the balance of the customer that it debited first: what a refund
-    /// moves. What it moves back is not moved twice.
+    /// Highest net debit of the first customer account that the entry debited. For a refund this is
+    /// the amount moved; a reversal does not count as a second movement.
     pub(crate) balance: i128,
-    /// That customer, and what is out of its balance.
+    /// The first customer that the entry debited, and that customer's current net debit.
     out: Option<(u64, i128)>,
-    /// Whether it was first paid as the guarantee is, provisionally, and when.
+    /// Whether the first payment was provisional, that is, credited to a pending account.
     pub(crate) provisional: bool,
-    /// The step at which it was first paid.
+    /// Event step of the first payment.
     pub(crate) step: u64,
-    /// What the bank's clock said then.
+    /// Bank clock at the first payment, in seconds.
     pub(crate) clock_s: u32,
 }
 
@@ -33,32 +33,32 @@ impl Paid {
     }
 }
 
-/// Money that left a reserve for no entry.
+/// Money released from a grant's reserve, as opposed to paid for a log entry.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Release {
     pub(crate) author: Author,
     pub(crate) serial: u16,
     pub(crate) amount: i128,
-    /// What is left in the reserve.
+    /// Reserve balance after the release.
     pub(crate) left: i128,
-    /// What entries had been paid out of it.
+    /// Amount that the reserve had paid for log entries before the release.
     pub(crate) settled: i128,
     pub(crate) step: u64,
     pub(crate) clock_s: u32,
 }
 
-/// What went through one grant's reserve.
+/// Total movements on one spending grant's reserve.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct GrantBooks {
-    /// Moved into it, for no entry.
+    /// Amount moved into the reserve to fund it.
     pub(crate) funded: i128,
-    /// Paid to entries out of it.
+    /// Net amount paid from the reserve for log entries.
     pub(crate) settled: i128,
-    /// Whether a payee ever gave up what it had been paid out of it for good.
+    /// Whether a final (not provisional) payment was ever returned to the reserve.
     pub(crate) came_back: bool,
 }
 
-/// The books after some transactions.
+/// Balances and payment totals after a sequence of journal transactions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Books {
     pub(crate) balances: BTreeMap<(Account, [u8; 3]), i128>,
@@ -68,14 +68,14 @@ pub(crate) struct Books {
 }
 
 impl Books {
-    /// The books after all transactions of a bank.
+    /// Replays all of a bank's journal transactions.
     pub(crate) fn of(bank: &BankFacts) -> Self {
         let mut books = Self::default();
         bank.transactions.iter().for_each(|transaction| books.post(transaction));
         books
     }
 
-    /// Adds a transaction.
+    /// Applies one journal transaction to the balances and totals.
     pub(crate) fn post(&mut self, transaction: &Transaction) {
         for posting in &transaction.postings {
             let key = (posting.account, posting.currency);
@@ -151,12 +151,12 @@ impl Books {
         paid.balance = paid.balance.max(paid.out.map_or(0, |(_, out)| out));
     }
 
-    /// What an entry was paid, nothing if it was not.
+    /// Returns the amounts paid for a log entry, all zero if it was never paid.
     pub(crate) fn paid(&self, entry: &[u8; 32]) -> Paid {
         self.paid.get(entry).copied().unwrap_or_default()
     }
 
-    /// What was released from a grant's reserve before a step.
+    /// Returns the total released from a grant's reserve before the event step `before`.
     pub(crate) fn released(&self, author: Author, serial: u16, before: u64) -> i128 {
         let of = self.releases.iter();
         let of = of.filter(|one| (one.author, one.serial) == (author, serial) && one.step < before);
@@ -164,7 +164,7 @@ impl Books {
     }
 }
 
-/// What a transaction credits to accounts, debits taken off.
+/// Returns a transaction's net credit to the accounts that match the predicate `of`.
 pub(crate) fn sum(transaction: &Transaction, of: impl Fn(&Account) -> bool) -> i128 {
     let moved = transaction.postings.iter().filter(|posting| of(&posting.account));
     moved.map(|posting| i128::from(posting.amount)).sum()

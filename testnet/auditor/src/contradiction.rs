@@ -1,8 +1,9 @@
-//! The section "Contradictions" of the protocol, clause by clause.
+//! Detects double spending by the numbered rules in the specification's "Contradictions" section.
 
 use crate::records::{CLOSE, SignedHeader};
 
-/// Whether two headers cannot both be honest.
+/// Returns whether two entry headers contradict each other, so that an honest author cannot have
+/// signed both.
 pub fn contradict(one: &SignedHeader, other: &SignedHeader) -> bool {
     let (a, b) =
         if one.header.sequence <= other.header.sequence { (one, other) } else { (other, one) };
@@ -10,38 +11,39 @@ pub fn contradict(one: &SignedHeader, other: &SignedHeader) -> bool {
     if first.author != second.author || first.is_document() != second.is_document() {
         return false;
     }
-    // 1
+    // Rule 1: two different entries have the same sequence number.
     if first.sequence == second.sequence {
         return a.id != b.id;
     }
     let same_serial = first.serial == second.serial;
-    // 2
+    // Rule 2: the grant serial decreases.
     if first.serial > second.serial {
         return true;
     }
-    // 3
+    // Rule 3: the spending intervals under one grant overlap.
     if same_serial && first.spent_total > second.start() {
         return true;
     }
-    // 4
+    // Rule 4: a grant is used after it was closed.
     if same_serial && first.kind == CLOSE {
         return true;
     }
     if second.sequence - first.sequence != 1 {
         return false;
     }
-    // 5
+    // Rule 5: adjacent entries are not hash-linked.
     if second.previous != a.id {
         return true;
     }
-    // 6
+    // Rule 6: the next entry does not continue the spending total, or start a new grant at 0.
     second.start() != if same_serial { first.spent_total } else { 0 }
 }
 
-/// Two of these headers that contradict each other, if any do.
+/// Returns a pair of contradicting headers, if there is one.
 ///
-/// Neighbours in the order of sequence numbers suffice: if no neighbours contradict each other, serials
-/// ascend, totals ascend within a serial and a close is the last of its serial, so that no others do.
+/// Comparing neighbours in sequence order is enough. If no neighbours contradict each other, then
+/// serials ascend, totals ascend within a serial and a close ends its serial, so no other pair can
+/// contradict.
 pub fn find<'a>(
     headers: impl IntoIterator<Item = &'a SignedHeader>,
 ) -> Option<[&'a SignedHeader; 2]> {

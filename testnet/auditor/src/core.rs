@@ -1,5 +1,6 @@
-//! The sections "What is held" and "Digests": the core that a set of items comes to, whatever order
-//! they came in. This is the auditor's own join; I1 compares it with what nodes say.
+//! Computes a replica's core set (the records on which replicas converge) and its digest from an
+//! unordered set of items. Follows the specification's "What is held" and "Digests" sections. The
+//! convergence check (I1) compares the result with what nodes report.
 
 use crate::facts::ItemNumber;
 use crate::hashes::hash;
@@ -11,47 +12,47 @@ use crate::records::{
 use crate::sync;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Certificates of one bank that are held.
+/// Maximum number of certificates retained per bank.
 const CERTIFICATES_MAX: usize = 16;
-/// Grants of one author besides serial 0 that are held.
+/// Maximum number of grants retained per author, excluding the enrolment grant (serial 0).
 const GRANTS_MAX: usize = 64;
-/// Sequence numbers of one class that are carried.
+/// Size of the carry window: how many sequence numbers of each entry class are replicated.
 const WINDOW: u32 = 64;
 
-/// What items come to.
+/// The replicated core set computed from a set of items.
 pub(crate) struct Core {
-    /// The digest of all elements.
+    /// Digest of all bank and author elements.
     pub(crate) digest: [u8; 32],
-    /// The elements of banks by number.
+    /// Set element (state hash) of each bank, by bank number.
     pub(crate) banks: BTreeMap<u16, [u8; 32]>,
-    /// The elements of authors.
+    /// Set element (state hash) of each author.
     pub(crate) authors: BTreeMap<Author, [u8; 32]>,
-    /// Authors that a grant certifies, and which of their entries travel.
+    /// Authors with a valid grant, each with the window of entries that relays carry.
     pub(crate) certified: BTreeMap<Author, Reach>,
-    /// Certified authors of which a proof is held.
+    /// Authors with a valid grant and a double-spend proof against them.
     pub(crate) proven: BTreeSet<Author>,
-    /// How many entries are in it.
+    /// Number of log entries in the core set.
     pub(crate) entries: u64,
 }
 
-/// Which entries of an author travel. Others stay with whom they pay.
+/// The records that determine which of an author's entries relays carry. Other entries stay with
+/// their payees.
 #[derive(Default)]
 pub(crate) struct Reach {
-    /// Grants in force.
+    /// Serials of the grants that are neither revoked nor expired.
     serials: BTreeSet<u16>,
     carry_to: u32,
     checkpoint: Option<Checkpoint>,
 }
 
 impl Reach {
-    /// Whether the records held let somebody take an entry with this header, or did before it was
-    /// decided.
+    /// Returns whether relays carry an entry with this header, or did until the bank decided it.
     pub(crate) fn covers(&self, header: &Header) -> bool {
         let last = if header.is_document() { WINDOW - 1 } else { self.carry_to };
         self.serials.contains(&header.serial) && header.sequence <= last
     }
 
-    /// Whether the bank has decided it, by the checkpoint held.
+    /// Returns whether the stored checkpoint shows that the bank has decided this entry.
     pub(crate) fn is_decided(&self, one: &SignedHeader) -> bool {
         let sequence = one.header.sequence;
         !one.header.is_document()
@@ -65,9 +66,9 @@ impl Reach {
     }
 }
 
-/// Certificate, number or epoch, and id.
+/// A record's rank: (certificate, checkpoint number or epoch, id).
 type Version = (u16, u32, [u8; 32]);
-/// Of records with an id each, the one that is greatest by a rank, the id last.
+/// The highest-ranked record seen so far, with its rank. The record id breaks ties.
 type Kept<'a, Rank, T> = Option<(Rank, &'a T)>;
 
 fn keep<'a, Rank: Ord, T>(held: &mut Kept<'a, Rank, T>, rank: Rank, record: &'a T) {
@@ -76,18 +77,18 @@ fn keep<'a, Rank: Ord, T>(held: &mut Kept<'a, Rank, T>, rank: Rank, record: &'a 
     }
 }
 
-/// What is held of an author.
+/// The records retained for one author.
 #[derive(Default)]
 struct Log<'a> {
     grants: BTreeMap<u16, Kept<'a, [u8; 32], Grant>>,
     checkpoint: Kept<'a, Version, Checkpoint>,
-    /// Turned round, because the lowest is kept.
+    /// The rank is reversed because the freeze with the lowest epoch is retained.
     freeze: Kept<'a, std::cmp::Reverse<(u32, [u8; 32])>, Freeze>,
     proven: bool,
     entries: Vec<&'a Entry>,
 }
 
-/// What is held of all banks.
+/// The certificates and bulletins retained for all banks.
 #[derive(Default)]
 struct Banks<'a> {
     certificates: BTreeMap<u16, BTreeMap<u16, ([u8; 32], &'a Certificate)>>,
@@ -95,7 +96,7 @@ struct Banks<'a> {
 }
 
 impl<'a> Banks<'a> {
-    /// Certificates first: which are held decides what else verifies.
+    /// Selects the certificates first, because they determine which bulletins verify.
     fn of(known: &'a DecodedFacts<'_>, items: &[ItemNumber]) -> Self {
         let mut banks = Self::default();
         for number in items {
@@ -124,14 +125,15 @@ impl<'a> Banks<'a> {
         banks
     }
 
-    /// Whether a bank's record verifies under the certificate held of that number.
+    /// Returns whether a bank record verifies under the retained certificate that it refers to.
     fn verifies(&self, known: &DecodedFacts<'_>, number: ItemNumber) -> bool {
         let named = known.item(number).and_then(|item| crate::known::certificate_of(&item.record));
         let held = named.and_then(|(bank, number)| self.certificates.get(&bank)?.get(&number));
         held.is_some_and(|(id, _)| known.good_under(number, id))
     }
 
-    /// The section "Who may sign": whether a record of that certificate and epoch has effect.
+    /// Returns whether a record signed under `certificate` at `epoch` is effective, that is, not
+    /// revoked by a later certificate. See "Who may sign" in the specification.
     fn honour(&self, bank: u16, certificate: u16, epoch: u32) -> bool {
         let later = self.certificates.get(&bank).into_iter().flatten();
         let mut bounds = later
@@ -177,7 +179,7 @@ impl<'a> Log<'a> {
         }
     }
 
-    /// Besides serial 0 the highest are kept.
+    /// Drops the lowest-numbered spending grants beyond `GRANTS_MAX`. Serial 0 is always retained.
     fn trim(&mut self) {
         let enrolled = usize::from(self.grants.contains_key(&0));
         while self.grants.len() > GRANTS_MAX + enrolled {
@@ -215,7 +217,7 @@ impl<'a> Log<'a> {
         carried.chain(self.checkpoint(banks).map(|one| one.carry_to)).max().unwrap_or(0)
     }
 
-    /// The core entries: ascending by class, sequence number and id.
+    /// Returns the author's entries in the core set, as sorted (is document, sequence number, id).
     fn core_entries(&self, banks: &Banks<'_>) -> BTreeSet<(bool, u32, [u8; 32])> {
         if self.proven {
             return BTreeSet::new();
@@ -264,7 +266,7 @@ impl<'a> Log<'a> {
     }
 }
 
-/// The core of whoever holds these items.
+/// Computes the core set of a replica that holds `items`.
 pub(crate) fn join(known: &DecodedFacts<'_>, items: &[ItemNumber]) -> Core {
     let network = &known.network.id;
     let banks = Banks::of(known, items);

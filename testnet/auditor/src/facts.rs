@@ -1,16 +1,18 @@
-//! Facts of a run: what somebody who watched all of it writes down, as plain data.
+//! The auditor's input: observations of a whole test run, as plain data.
 //!
-//! Whoever watches a run (a simulator, a rig) fills in [`Facts`] and asks [`crate::run::judge`]. Bytes are
-//! handed over as they were sent or stored, never what the code under judgement made of them. Every
-//! item is noted once, in one table, and named by its number there, so that it is read and its
-//! signature verified at most once. *Steps* are places in the run's total order of events; who was
-//! first is told by them alone. Clocks are what a device or bank believed.
+//! A simulator or test rig fills in [`Facts`] and passes it to [`crate::run::judge`]. Items are
+//! recorded as the raw bytes that were sent or stored, never as decoded by the code under test.
+//! Each item is stored once in a table and referred to by its number, so it is decoded and verified
+//! at most once.
+//!
+//! A *step* is a position in the run's total order of events, and only steps determine which event
+//! came first. A *clock* is the local time of a device or bank.
 
 use crate::records::Author;
 use crate::sync::Range;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of an item in the table of a run.
+/// An index into a run's [`Items`] table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ItemNumber(usize);
 
@@ -20,7 +22,7 @@ impl ItemNumber {
     }
 }
 
-/// Every item that anybody made in a run, each once.
+/// A deduplicated table of every encoded item created during a run.
 #[derive(Clone, Debug, Default)]
 pub struct Items {
     rows: Vec<(Vec<u8>, Option<bool>)>,
@@ -28,7 +30,7 @@ pub struct Items {
 }
 
 impl Items {
-    /// Notes an item whose signature is to be verified here, if a rule needs it.
+    /// Adds an item and returns its number. The auditor verifies its signature on demand.
     pub fn note(&mut self, bytes: &[u8]) -> ItemNumber {
         let next = ItemNumber(self.rows.len());
         let number = *self.numbers.entry(*blake3::hash(bytes).as_bytes()).or_insert(next);
@@ -38,14 +40,14 @@ impl Items {
         number
     }
 
-    /// Notes an item of which is known already whether its signature holds; that is believed.
+    /// Adds an item with a known verification result, `holds`, which the auditor then trusts.
     pub fn note_checked(&mut self, bytes: &[u8], holds: bool) -> ItemNumber {
         let number = self.note(bytes);
         self.rows[number.0].1 = Some(holds);
         number
     }
 
-    /// The bytes of an item.
+    /// Returns an item's encoded bytes.
     pub fn bytes(&self, number: ItemNumber) -> &[u8] {
         &self.rows[number.0].0
     }
@@ -56,138 +58,142 @@ impl Items {
     }
 }
 
-/// All that is known of a run.
+/// All observations of one test run.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
-    /// The network definition.
+    /// The encoded network definition (genesis file).
     pub network: Vec<u8>,
-    /// The table of items.
+    /// All items created during the run.
     pub items: Items,
-    /// Whether faults are over for so long that everything that must happen in the end has happened.
+    /// Whether to check liveness: the run has been fault-free long enough for all pending work to
+    /// finish.
     pub liveness: bool,
-    /// Authors whose devices keep the rules, payees as well as payers.
+    /// Authors whose devices follow the protocol, both payers and payees.
     pub honest: BTreeSet<Author>,
-    /// What honest authors signed.
+    /// Items signed by honest authors.
     pub signings: Vec<Signing>,
-    /// When bytes of an item, or that depend on it, first left the device of its honest author.
+    /// When each honest author's item, or data that depends on it, first left the device.
     pub departures: Vec<Departure>,
-    /// Honest authors whose devices met an entry of their own key that they did not know.
+    /// Honest authors whose devices saw an unknown entry under their own key, and must stop
+    /// signing.
     pub stops: Vec<Stop>,
-    /// What honest payees accepted.
+    /// Payments accepted by honest payees.
     pub acceptances: Vec<Acceptance>,
-    /// The banks.
+    /// Observations of each bank.
     pub banks: Vec<BankFacts>,
-    /// Moments at which all nodes were looked at.
+    /// Snapshots of all nodes.
     pub moments: Vec<Moment>,
 }
 
-/// An item that an honest author signed.
+/// The signing of an item by an honest author.
 #[derive(Clone, Debug)]
 pub struct Signing {
-    /// The item.
+    /// The signed item.
     pub item: ItemNumber,
-    /// When it was signed.
+    /// Event step at which the item was signed.
     pub step: u64,
-    /// When it was durable, if it ever was.
+    /// Event step at which the item was persisted, or `None` if it never was.
     pub durable: Option<u64>,
 }
 
-/// Bytes that show an item, or that would not be what they are without it, left its device.
+/// The transmission of an item, or of data derived from it, from its author's device.
 #[derive(Clone, Debug)]
 pub struct Departure {
-    /// The item.
+    /// The transmitted item.
     pub item: ItemNumber,
-    /// When they left.
+    /// Event step of the transmission.
     pub step: u64,
 }
 
-/// From here on a device must not sign with this key, or what it signs gives nothing up.
+/// The point from which a key must not sign, or from which its receipts can no longer waive
+/// payments.
 #[derive(Clone, Debug)]
 pub struct Stop {
-    /// The key.
+    /// The stopped author.
     pub author: Author,
-    /// When its device met an entry that it did not know, or its bank was told.
+    /// Event step at which the device saw an unknown entry of its own, or the bank stopped the key.
     pub step: u64,
 }
 
-/// An honest payee accepted a payment.
+/// An honest payee's acceptance of a payment.
 #[derive(Clone, Debug)]
 pub struct Acceptance {
-    /// The payee.
+    /// The payee that accepted the payment.
     pub payee: Author,
-    /// The id of the entry.
+    /// Id of the payment's log entry.
     pub entry: [u8; 32],
-    /// Virtual time.
+    /// Simulated time of the acceptance, in milliseconds.
     pub at_ms: u64,
-    /// What it was shown as.
+    /// Amount shown to the payee, in minor units.
     pub amount: u64,
 }
 
-/// What is known of one bank, all its gateways together.
+/// Observations of one bank, combined across its gateways.
 #[derive(Clone, Debug, Default)]
 pub struct BankFacts {
-    /// Its number.
+    /// The bank's number in the network.
     pub number: u16,
-    /// Whether it keeps the rules; one that does not is not judged.
+    /// Whether the bank follows the protocol. Dishonest banks are not checked.
     pub honest: bool,
-    /// Every sealing secret it has had.
+    /// Every X25519 decryption secret that the bank has used.
     pub sealing_secrets: Vec<[u8; 32]>,
-    /// Its clock at the end.
+    /// The bank's clock at the end of the run, in seconds.
     pub clock_s: u32,
-    /// Every item that it signed.
+    /// Every item that the bank signed.
     pub signed: Vec<ItemNumber>,
-    /// Every item that became durable at one of its gateways, in that order. What an older copy of the
-    /// books took back did not arrive; what came again after that did.
+    /// Every item persisted by one of the bank's gateways, in order. An arrival that a backup
+    /// restore undid is omitted; a later resubmission is included.
     pub arrivals: Vec<Arrival>,
-    /// Every answer about an entry, in order.
+    /// Every outcome that the bank reported for a log entry, in order.
     pub answers: Vec<Answer>,
-    /// Its journal, in order.
+    /// The bank's journal transactions, in order.
     pub transactions: Vec<Transaction>,
-    /// The balances that it states at the end; those of 0 may be left out.
+    /// Account balances that the bank reports at the end of the run. Zero balances may be omitted.
     pub balances: Vec<Posting>,
-    /// Whose authors are whose.
+    /// The customer that owns each author key.
     pub holders: Vec<Holder>,
-    /// Customers that belong together.
+    /// Pairs of linked customers, which the loss rule treats as related parties.
     pub links: Vec<[u64; 2]>,
-    /// The randomness it drew for orders of guarantee.
+    /// The bank's random draws of guarantee payout order.
     pub draws: Vec<Draw>,
-    /// Keys that were reported lost, or stopped by its decision.
+    /// Keys that were reported lost or that the bank decided to freeze.
     pub silenced: Vec<Stop>,
 }
 
-/// An item reached a bank and was made durable there.
+/// The arrival of an item at a bank, once persisted.
 #[derive(Clone, Debug)]
 pub struct Arrival {
-    /// The item.
+    /// The item that arrived.
     pub item: ItemNumber,
-    /// Its place in the order of events; items of one unit of work may share it.
+    /// Event step of the arrival. Items committed in one database transaction may share a step.
     pub step: u64,
-    /// Virtual time.
+    /// Simulated time of the arrival, in milliseconds.
     pub at_ms: u64,
-    /// Which gateway.
+    /// Number of the receiving gateway.
     pub gateway: u16,
-    /// What the bank's clock said.
+    /// The bank's clock at the arrival, in seconds.
     pub clock_s: u32,
 }
 
-/// What a bank said of an entry.
+/// An outcome that a bank reported for a log entry.
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// The id of the entry.
+    /// Id of the log entry.
     pub entry: [u8; 32],
-    /// The bank's clock.
+    /// The bank's clock when it answered, in seconds.
     pub clock_s: u32,
-    /// An outcome of the document's table; none is "not decided".
+    /// Outcome code from the specification's "Checkpoint" section, or `None` if undecided.
     pub outcome: Option<u8>,
-    /// What was settled; of a refund that claims nothing of a grant, 0 or what it moved.
+    /// Settled amount, in minor units. For a refund that spends no grant, either 0 or the amount
+    /// moved.
     pub amount: u64,
-    /// Whether that is the bank's last word.
+    /// Whether the outcome is final.
     pub last: bool,
 }
 
-/// Whose and what for an account is. Customers are numbered by whoever writes the facts.
+/// An account in a bank's journal. The caller chooses the customer numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[allow(missing_docs)] // By the names of accounts in the glossary of the books.
+#[allow(missing_docs)] // Variants are named after the journal's accounts.
 pub enum Account {
     Nostro,
     Customer(u64),
@@ -203,93 +209,97 @@ pub enum Account {
     DueFrom(u16),
 }
 
-/// One movement on one account.
+/// A credit or debit on one account.
 #[derive(Clone, Debug)]
 pub struct Posting {
-    /// The account.
+    /// The account that is credited or debited.
     pub account: Account,
-    /// Its currency.
+    /// ISO 4217 currency code.
     pub currency: [u8; 3],
-    /// Minor units: a credit above 0, a debit below.
+    /// Amount in minor units: positive for a credit, negative for a debit.
     pub amount: i64,
 }
 
-/// A transaction of a journal.
+/// A double-entry transaction in a bank's journal.
 #[derive(Clone, Debug)]
 pub struct Transaction {
-    /// Its place in the order of events.
+    /// Event step of the transaction.
     pub step: u64,
-    /// The bank's clock.
+    /// The bank's clock at the transaction, in seconds.
     pub clock_s: u32,
-    /// The entry that it pays or takes back; none of what funds and releases reserves, also by a close.
+    /// Id of the log entry that is paid or reversed. `None` when a reserve is funded or released,
+    /// even if a close entry caused the release.
     pub entry: Option<[u8; 32]>,
-    /// What it moves.
+    /// The transaction's credits and debits.
     pub postings: Vec<Posting>,
 }
 
-/// The customer of an author.
+/// Maps an author key to the customer that owns it.
 #[derive(Clone, Debug)]
 pub struct Holder {
-    /// The author.
+    /// The author key.
     pub author: Author,
-    /// The customer.
+    /// The owning customer's number.
     pub customer: u64,
 }
 
-/// A bank drew the randomness that orders the guarantee's payees.
+/// A bank's random draw of the order in which a double spender's payees are paid from the
+/// guarantee.
 #[derive(Clone, Debug)]
 pub struct Draw {
-    /// For the contradiction of this author.
+    /// The author that double-spent.
     pub author: Author,
-    /// The bank's clock.
+    /// The bank's clock at the draw, in seconds.
     pub clock_s: u32,
-    /// Its place in the order of events.
+    /// Event step of the draw.
     pub step: u64,
 }
 
-/// All nodes at one moment.
+/// A snapshot of all nodes at one point in the run.
 #[derive(Clone, Debug, Default)]
 pub struct Moment {
-    /// Whether the network was quiet for so long that every component must have converged.
+    /// Whether the network has been idle long enough that every connected component must have
+    /// converged.
     pub quiet: bool,
-    /// The nodes.
+    /// The state of each node.
     pub nodes: Vec<NodeFacts>,
 }
 
-/// One node at one moment.
+/// A snapshot of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeFacts {
-    /// Its number.
+    /// The node's number.
     pub node: u32,
-    /// Whether it keeps the rules; one that does not is not judged.
+    /// Whether the node follows the protocol. Dishonest nodes are not checked.
     pub honest: bool,
-    /// Nodes of one component can reach each other.
+    /// Id of the node's connected component. Nodes with the same id can reach each other.
     pub component: u32,
-    /// The items of its core and the proofs it holds, where they were written down.
+    /// The node's replicated core set and double-spend proofs, or `None` if they were not recorded.
     pub core: Option<Vec<ItemNumber>>,
-    /// What else it holds, or has verified and could still compare.
+    /// Other items that the node holds, or has verified and could still check for contradictions.
     pub cache: Vec<ItemNumber>,
-    /// What it says the digest of its core is.
+    /// The digest that the node reports for its core set.
     pub digest: Option<[u8; 32]>,
-    /// The range whose authors' core it keeps; none is all.
+    /// The range of authors that the node replicates, or `None` for all authors.
     pub scope: Option<Range>,
-    /// What it counted.
+    /// The node's resource counters, if recorded.
     pub counters: Option<Counters>,
 }
 
-/// What a node counted, by the document's limits.
+/// A node's resource counters, to be checked against the specification's limits.
 #[derive(Clone, Debug, Default)]
 pub struct Counters {
-    /// Entries in its core.
+    /// Number of log entries in the node's core set.
     pub core_entries: u64,
-    /// Items in its cache now, and how many it may hold.
+    /// Current and maximum number of cached items.
     pub cache_items: [u64; 2],
-    /// Receipts held, the most of one signer.
+    /// Highest number of receipts stored for one signer.
     pub receipts_of_one: u64,
-    /// The most signatures verified in one session of one author's entries that its records admit.
+    /// Most signatures verified in one sync session for one author's admissible entries.
     pub verified_admitted: u64,
-    /// The same, of entries that its records do not admit or that contradict what is held.
+    /// Most signatures verified in one sync session for one author's inadmissible or contradicting
+    /// entries.
     pub verified_refused: u64,
-    /// The same, of all authors together that no grant certifies.
+    /// Most signatures verified in one sync session for all authors without a valid grant.
     pub verified_uncertified: u64,
 }

@@ -1,10 +1,12 @@
-//! What a bank should have decided, told from what reached it and in which order: the sections
-//! "Checkpoint" (outcomes), "Contradictions", "Receipt" and "The loss rule" of the protocol.
+//! Replays the items that reached a bank to work out how it should have decided each log entry.
+//! Follows the specification's "Checkpoint", "Contradictions", "Receipt" and "The loss rule"
+//! sections.
 //!
-//! Arrivals are gone through in the order in which the bank made them durable. Of every entry it is said
-//! what is due then ([`Due`]). Where the documents leave a choice, that is [`Due::Open`], and what the
-//! bank did is taken as it is; all sums go on from what was really paid, so that one wrong decision is
-//! reported once. What is paid after the end of claims is judged by [`crate::rules::guarantee`].
+//! Arrivals are processed in the order in which the bank persisted them, and each entry gets an
+//! [`Expectation`]. Where the specification allows a choice, that is [`Expectation::Unspecified`]
+//! and the bank's decision is accepted. Running totals use the amounts actually paid, so one wrong
+//! decision is reported only once. [`crate::rules::guarantee`] checks payments made after the claim
+//! deadline.
 
 mod receipts;
 mod refunds;
@@ -19,20 +21,21 @@ use crate::sealing::{Closed, Plaintext};
 pub(crate) use receipts::{Receipts, Told};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the rules say of an entry when it comes to its decision.
+/// The outcome that the specification requires for a log entry when the bank decides it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Due {
-    /// It is to be paid whole out of the reserve.
+    /// The entry must be paid in full from the reserve.
     Paid,
-    /// It is never to be paid, for this reason.
+    /// The entry must never be paid, for the given reason.
     Unpaid(&'static str),
-    /// It does not fit into what is left of the reserve, and waits for the end of claims.
+    /// The entry must wait for the claim deadline, for example because the remaining reserve is too
+    /// small.
     Contested,
-    /// The documents allow both.
+    /// The specification allows the bank to pay or not.
     Open,
 }
 
-/// An entry that came to its decision.
+/// A log entry that reached the bank, with its expected outcome.
 #[derive(Clone, Debug)]
 pub(crate) struct Decision<'a> {
     pub(crate) entry: &'a Entry,
@@ -43,12 +46,13 @@ pub(crate) struct Decision<'a> {
 }
 
 impl Decision<'_> {
-    /// Whom it pays.
+    /// Returns the payee, if the entry's body was decrypted and has one.
     pub(crate) fn payee(&self) -> Option<Author> {
         self.plaintext.as_ref()?.payee()
     }
 
-    /// The sum of a refund that claims nothing of its author's grant.
+    /// Returns the amount of a refund that is paid from its author's account balance instead of a
+    /// grant.
     pub(crate) fn beside_the_grant(&self) -> Option<u64> {
         match (&self.plaintext, self.entry.header.amount) {
             (Some(Plaintext::Refund { sum, .. }), 0) => Some(*sum),
@@ -56,54 +60,55 @@ impl Decision<'_> {
         }
     }
 
-    /// What it may move at most.
+    /// Returns the most that the bank may pay for this entry.
     pub(crate) fn worth(&self) -> u64 {
         self.beside_the_grant().unwrap_or(self.entry.header.amount)
     }
 
-    /// What it has moved by the books.
+    /// Returns the highest amount that the journal has ever shown as paid for this entry.
     pub(crate) fn moved(&self, books: &Books) -> i128 {
         let paid = books.paid(&self.entry.id);
-        // Of any other entry, what leaves a balance is taken back from its payee.
+        // Only a refund pays from an account balance. For other entries, such a debit reverses the
+        // payment.
         paid.most + self.beside_the_grant().map_or(0, |_| paid.balance)
     }
 }
 
-/// A contradiction under one grant.
+/// A double spend under one grant.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Case {
-    /// The lowest start among the contradicting headers.
+    /// Lowest interval start among the contradicting headers. Spending below it is undisputed.
     pub(crate) lowest: u64,
-    /// When the bank first had two of them.
+    /// Event step at which the bank first held contradicting headers under this grant.
     pub(crate) since: u64,
 }
 
-/// When a bank first had two headers of an author that contradict each other.
+/// The time at which a bank first held two contradicting headers of an author.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Found {
     pub(crate) step: u64,
     pub(crate) clock_s: u32,
 }
 
-/// All decisions of a bank.
+/// The result of replaying a bank's arrivals: expected outcomes, receipts and double spends.
 pub(crate) struct Intake<'a> {
-    /// The grants that the bank signed.
+    /// Grants that the bank signed, by author and serial.
     pub(crate) grants: BTreeMap<(Author, u16), &'a Grant>,
-    /// By id of the entry.
+    /// Expected decisions, by entry id.
     pub(crate) decisions: BTreeMap<[u8; 32], Decision<'a>>,
-    /// Ids in the order of decisions.
+    /// Entry ids in the order of their decisions.
     pub(crate) order: Vec<[u8; 32]>,
     pub(crate) receipts: Receipts,
-    /// By grant, money only: what its contradictions come to in the end.
+    /// Double spends in money logs, by author and grant serial, as known at the end of the run.
     pub(crate) cases: BTreeMap<(Author, u16), Case>,
-    /// Authors of whom the bank had two contradicting headers of any class, and since when.
+    /// Authors with contradicting headers in any entry class, and when the bank first held them.
     pub(crate) contradicted: BTreeMap<Author, Found>,
-    /// When a close of a grant came, and its total.
+    /// Arrival step and final spending total of each grant's first close entry.
     pub(crate) closes: BTreeMap<(Author, u16), (u64, u64)>,
 }
 
 impl<'a> Intake<'a> {
-    /// Goes through all arrivals of a bank.
+    /// Replays all of a bank's arrivals in order.
     pub(crate) fn of(known: &'a DecodedFacts<'_>, bank: &'a BankFacts, books: &Books) -> Self {
         let mut replay = Replay {
             known,
@@ -129,14 +134,15 @@ impl<'a> Intake<'a> {
         replay.intake
     }
 
-    /// Whether an entry claims above the lowest start among the headers that contradict under its grant.
+    /// Returns whether an entry spends beyond the point at which double spending starts under its
+    /// grant.
     pub(crate) fn is_above(&self, entry: &Entry) -> bool {
         let case = self.cases.get(&(entry.header.author, entry.header.serial));
         case.is_some_and(|case| entry.header.spent_total > case.lowest)
     }
 
-    /// The grants whose reserves are kept for all whom an author cheated: those of which claims went on when it
-    /// was found to have contradicted itself.
+    /// Returns a double spender's grants whose reserves stay locked for its payees: the non-bearer
+    /// grants that were still in their claim period at detection.
     pub(crate) fn kept(&self, author: Author) -> impl Iterator<Item = &'a Grant> + '_ {
         let found = self.contradicted.get(&author);
         let grants = self.grants.range((author, 1)..=(author, u16::MAX)).map(|(_, grant)| *grant);
@@ -145,14 +151,14 @@ impl<'a> Intake<'a> {
         })
     }
 
-    /// Whether a header of this grant had contradicted another before this step.
+    /// Returns whether the bank held contradicting headers under this grant before the step
+    /// `before`.
     pub(crate) fn contested(&self, author: Author, serial: u16, before: u64) -> bool {
         self.cases.get(&(author, serial)).is_some_and(|case| case.since < before)
     }
 }
 
-/// The grants that a bank signed. It signs one of each serial; two are found by
-/// [`crate::rules::bank_records`].
+/// Returns a bank's grants by author and serial. [`crate::rules::bank_records`] reports duplicates.
 fn grants<'a>(known: &'a DecodedFacts<'_>, bank: &BankFacts) -> BTreeMap<(Author, u16), &'a Grant> {
     let signed = bank.signed.iter().filter_map(|number| match &known.good(*number)?.record {
         Record::Grant(grant) => Some(((grant.author, grant.serial), grant)),
@@ -161,7 +167,7 @@ fn grants<'a>(known: &'a DecodedFacts<'_>, bank: &BankFacts) -> BTreeMap<(Author
     signed.collect()
 }
 
-/// The headers of one author that a bank has, and which of them contradict others.
+/// One author's entry headers at a bank, with the indexes of those that contradict another.
 #[derive(Default)]
 struct Log {
     headers: Vec<SignedHeader>,
@@ -169,7 +175,7 @@ struct Log {
 }
 
 impl Log {
-    /// Adds a header; whether there are new ones that contradict.
+    /// Adds a header, and returns whether the set of contradicting headers grew.
     fn add(&mut self, header: SignedHeader) -> bool {
         if self.headers.iter().any(|held| held.id == header.id) {
             return false;
@@ -189,8 +195,8 @@ impl Log {
     }
 }
 
-/// An interval that came to its decision, with what it was paid out of the reserve before the end of
-/// claims.
+/// The spending interval of a decided entry, with the amount finally (not provisionally) paid for
+/// it.
 struct Placed {
     end: u64,
     amount: u64,
@@ -204,9 +210,10 @@ struct Replay<'a, 'b, 'c> {
     opening: Opening<'a>,
     logs: BTreeMap<Author, Log>,
     placed: BTreeMap<(Author, u16), Vec<Placed>>,
-    /// Entries whose body nobody can open yet, with their arrival.
+    /// Entries whose bodies the bank cannot decrypt yet, with their arrivals, by entry id.
     waiting: BTreeMap<[u8; 32], (&'a Entry, &'a Arrival)>,
-    /// Grants under which something waited: the order of payments is then not told by the documents.
+    /// Grants with an entry that waited for decryption. The specification does not define their
+    /// payment order.
     waited: BTreeSet<(Author, u16)>,
     intake: Intake<'a>,
 }
@@ -238,7 +245,7 @@ impl<'a> Replay<'a, '_, '_> {
         }
     }
 
-    /// Compares the headers of an item with all others of the author.
+    /// Compares an item's headers with the author's earlier ones and records any contradiction.
     fn note(&mut self, arrival: &Arrival) {
         for header in self.known.headers(arrival.item) {
             let author = header.header.author;
@@ -287,7 +294,7 @@ impl<'a> Replay<'a, '_, '_> {
         self.intake.decisions.insert(entry.id, decision);
     }
 
-    /// What never opened is never paid.
+    /// Marks entries that could never be decrypted as not payable.
     fn give_up(&mut self) {
         for (id, (entry, arrival)) in std::mem::take(&mut self.waiting) {
             let header = &entry.header;
@@ -330,7 +337,7 @@ impl<'a> Replay<'a, '_, '_> {
         }
         let is_found = self.intake.contradicted.contains_key(&grant.author);
         if is_found && grant.flags == 0 && belong_together(self.bank, grant.author, payee) {
-            // Everybody else comes first.
+            // A double spender's own and linked customers wait until all other payees are paid.
             return Due::Contested;
         }
         if decision.arrival.clock_s == grant.claim_until || !self.plain(grant, header) {
@@ -339,7 +346,7 @@ impl<'a> Replay<'a, '_, '_> {
         self.out_of_reserve(decision, grant)
     }
 
-    /// Only refunds move money without claiming any.
+    /// Returns the expected outcome of a zero-amount entry. Only a refund can then move money.
     fn due_without_amount(&self, decision: &Decision<'_>) -> Due {
         match decision.plaintext {
             Some(Plaintext::Refund { .. }) => {
@@ -349,8 +356,8 @@ impl<'a> Replay<'a, '_, '_> {
         }
     }
 
-    /// Whether the grant's terms, of which the documents do not say whether a bank looks at them too, are
-    /// kept, and the grant is funded.
+    /// Returns whether the grant is fully funded and has no policy, and the entry is within its
+    /// terms. Otherwise the specification does not say whether the bank must pay.
     fn plain(&self, grant: &Grant, header: &crate::records::Header) -> bool {
         let funded = self.books.grants.get(&(grant.author, grant.serial));
         header.spent_total <= grant.limit
@@ -360,7 +367,8 @@ impl<'a> Replay<'a, '_, '_> {
             && funded.is_some_and(|books| books.funded >= i128::from(grant.limit))
     }
 
-    /// Steps 1 and 2 of the loss rule.
+    /// Applies steps 1 and 2 of the loss rule: pay undisputed spending, then whatever fits the
+    /// reserve.
     fn out_of_reserve(&self, decision: &Decision<'_>, grant: &Grant) -> Due {
         let (header, key) = (&decision.entry.header, (grant.author, grant.serial));
         let Some(case) = self.intake.cases.get(&key) else { return Due::Paid };
@@ -369,7 +377,8 @@ impl<'a> Replay<'a, '_, '_> {
         }
         let contradicts =
             self.logs.get(&grant.author).is_some_and(|log| log.contradicts(&decision.entry.id));
-        // What a payee gives up is for the next, so that it tells when it was paid, and not when it came.
+        // A returned payment funds waiting ones later, so arrival order no longer predicts who is
+        // paid.
         let came_back = self.books.grants.get(&key).is_some_and(|books| books.came_back);
         if grant.flags == 1 || !contradicts || came_back || self.waited.contains(&key) {
             return Due::Open;
@@ -382,8 +391,9 @@ impl<'a> Replay<'a, '_, '_> {
         }
     }
 
-    /// What is left of the reserve beside what is set aside below `lowest`: at least, if what was decided
-    /// there without being paid stays set aside, and at most, if it does not.
+    /// Returns lower and upper bounds on the reserve that remains after setting aside the spending
+    /// below `lowest`. The lower bound keeps unpaid decided entries set aside; the upper bound
+    /// frees them.
     fn left(&self, grant: &Grant, lowest: u64, step: u64) -> [i128; 2] {
         let key = (grant.author, grant.serial);
         let released = self.books.released(grant.author, grant.serial, step);
@@ -399,7 +409,7 @@ impl<'a> Replay<'a, '_, '_> {
     }
 }
 
-/// Whether two authors have one customer, or customers that are linked.
+/// Returns whether two authors belong to the same customer or to linked customers.
 pub(crate) fn belong_together(bank: &BankFacts, one: Author, other: Author) -> bool {
     let customer = |author: Author| {
         let holder = bank.holders.iter().find(|holder| holder.author == author);
@@ -409,7 +419,7 @@ pub(crate) fn belong_together(bank: &BankFacts, one: Author, other: Author) -> b
     a == b || bank.links.iter().any(|link| *link == [a, b] || *link == [b, a])
 }
 
-/// What was paid out of the reserve other than provisionally.
+/// Returns the amount paid for an entry, or 0 if it was paid provisionally.
 pub(crate) fn early(paid: &Paid) -> i128 {
     if paid.provisional { 0 } else { paid.most }
 }

@@ -1,4 +1,4 @@
-//! What the facts hold, read once: every item decoded, and its signature verified at most once.
+//! Decodes every item of a run once, and verifies signatures lazily with caching.
 
 use crate::facts::{Facts, ItemNumber};
 use crate::read::Refused;
@@ -7,18 +7,19 @@ use crate::signatures;
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-/// Certificates and their ids, by bank and number.
+/// Certificates with their ids, by (bank, certificate number).
 type Certificates = BTreeMap<(u16, u16), Vec<([u8; 32], Certificate)>>;
 
-/// The facts with their items read.
+/// A run's observations, with all items decoded.
 pub(crate) struct DecodedFacts<'a> {
     pub(crate) facts: &'a Facts,
     pub(crate) network: Network,
     items: Vec<Option<Item>>,
     holds: Vec<OnceCell<bool>>,
-    /// All certificates that verify; adversaries make several of one number.
+    /// All valid certificates. An adversary may sign several with the same number.
     certificates: Certificates,
-    /// Whether a record verifies under the certificate of that id, where its number names several.
+    /// Cached verification results by (item, certificate id), used when certificates share a
+    /// number.
     under: RefCell<BTreeMap<(ItemNumber, [u8; 32]), bool>>,
     entries: BTreeMap<[u8; 32], Vec<ItemNumber>>,
 }
@@ -29,7 +30,7 @@ impl<'a> DecodedFacts<'a> {
         let (mut items, mut holds) = (Vec::new(), Vec::new());
         let mut entries: BTreeMap<[u8; 32], Vec<ItemNumber>> = BTreeMap::new();
         for (number, bytes, checked) in facts.items.rows() {
-            // Bytes that are no item are an adversary's, and prove nothing.
+            // Undecodable items come from adversaries and are ignored.
             let item = Item::read(&network.id, bytes).ok();
             if let Some(Item { id, record: Record::Entry(_), .. }) = &item {
                 entries.entry(*id).or_default().push(number);
@@ -63,12 +64,12 @@ impl<'a> DecodedFacts<'a> {
         certificates
     }
 
-    /// An item, whether or not it verifies.
+    /// Returns a decoded item without verifying its signature.
     pub(crate) fn item(&self, number: ItemNumber) -> Option<&Item> {
         self.items.get(number.index())?.as_ref()
     }
 
-    /// An item that verifies.
+    /// Returns a decoded item if its signature is valid.
     pub(crate) fn good(&self, number: ItemNumber) -> Option<&Item> {
         self.item(number).filter(|_| self.holds(number))
     }
@@ -87,7 +88,7 @@ impl<'a> DecodedFacts<'a> {
         })
     }
 
-    /// A bank's record that verifies under the certificate of that id.
+    /// Returns whether a bank record verifies under the certificate with the given id.
     pub(crate) fn good_under(&self, number: ItemNumber, certificate: &[u8; 32]) -> bool {
         let Some(item) = self.good(number) else { return false };
         let Some(named) = certificate_of(&item.record) else { return false };
@@ -103,7 +104,7 @@ impl<'a> DecodedFacts<'a> {
         })
     }
 
-    /// The entry of that id, if a copy of it verifies.
+    /// Returns the log entry with this id, if any copy of it has a valid signature.
     pub(crate) fn entry(&self, id: &[u8; 32]) -> Option<&Entry> {
         self.entries.get(id)?.iter().find_map(|number| match &self.good(*number)?.record {
             Record::Entry(entry) => Some(entry),
@@ -111,12 +112,12 @@ impl<'a> DecodedFacts<'a> {
         })
     }
 
-    /// The headers that an item shows, if it verifies: one of an entry, two of a proof.
+    /// Returns the headers in a valid item: one for a log entry, two for a double-spend proof.
     pub(crate) fn headers(&self, number: ItemNumber) -> Vec<SignedHeader> {
         self.good(number).map(Item::headers).unwrap_or_default()
     }
 
-    /// All items that any author's log is in, by author, verified or not.
+    /// Groups all log entries and double-spend proofs by author, without verifying them.
     pub(crate) fn logs(&self) -> BTreeMap<Author, Vec<ItemNumber>> {
         let mut logs: BTreeMap<Author, Vec<ItemNumber>> = BTreeMap::new();
         for (number, _, _) in self.facts.items.rows() {
@@ -132,7 +133,8 @@ impl<'a> DecodedFacts<'a> {
     }
 }
 
-/// Bank and number of the certificate that a record names.
+/// Returns the bank and certificate number under which a record is signed, if a bank's online key
+/// signs it.
 pub(crate) fn certificate_of(record: &Record) -> Option<(u16, u16)> {
     match record {
         Record::Grant(record) => Some((record.author.bank, record.certificate)),

@@ -1,11 +1,16 @@
-//! An independent reading of `docs/protocol/protocol.md`.
+//! An independent, read-only implementation of `docs/protocol/protocol.md`.
 //!
-//! This crate imports none of ours. It was written from the protocol document, to show that the
-//! document suffices, and to judge what the other crates write: [`records`] decodes every record,
-//! [`signatures`] says who had to sign it, [`contradiction`] compares headers, [`sealing`] opens
-//! bodies and receipts, [`sync`] reads the messages of a session and computes what its sides compare.
-//! With these, [`run`] judges whole runs by the [`facts`] of them.
-//! It only reads: it encodes nothing and decides nothing.
+//! This crate depends on no other hundi crate. It was written from the specification, to show that
+//! the specification is complete and to check the other crates' output. It creates no records and
+//! settles no payments.
+//!
+//! - [`records`] decodes every record.
+//! - [`signatures`] verifies that a record was signed by the right key.
+//! - [`contradiction`] detects conflicting entry headers.
+//! - [`sealing`] decrypts entry bodies and receipts.
+//! - [`sync`] parses sync messages and computes the values that peers compare.
+//! - [`run`] checks a whole test run against the system invariants, using the observations recorded
+//!   in [`facts`].
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod books;

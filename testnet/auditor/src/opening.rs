@@ -1,17 +1,17 @@
-//! Opening what is sealed to a bank, with that bank's secrets: the bodies of entries, and receipts.
+//! Decrypts entry bodies and receipts with a bank's X25519 secrets.
 
 use crate::facts::BankFacts;
 use crate::records::{Entry, Grant, PAYMENT, REFUND, Receipt, Statement};
 use crate::sealing::{self, Closed, Plaintext, Sealed};
 use std::collections::BTreeMap;
 
-/// The public keys of a bank and of somebody else.
+/// A bank's X25519 public key and another party's.
 type Pair = ([u8; 32], [u8; 32]);
 
-/// A bank's secrets, and what they agree on with others.
+/// A bank's X25519 secrets, with a cache of the shared secrets derived from them.
 pub(crate) struct Opening<'a> {
     network: &'a [u8; 32],
-    /// By public key.
+    /// The bank's secrets, by public key.
     secrets: BTreeMap<[u8; 32], [u8; 32]>,
     shared: BTreeMap<Pair, Option<[u8; 32]>>,
 }
@@ -30,8 +30,8 @@ impl<'a> Opening<'a> {
         *self.shared.entry((*public, *other)).or_insert_with(|| sealing::agree(secret, other))
     }
 
-    /// What the body of a payment or refund says: by the key that the bank derives, or else by one of
-    /// those that receipts have disclosed.
+    /// Decrypts the body of a payment or refund. Tries the content key that the bank derives, then
+    /// the keys in `disclosed`, which come from receipts.
     pub(crate) fn body(
         &mut self,
         grant: &Grant,
@@ -57,7 +57,7 @@ impl<'a> Opening<'a> {
         Err(closed)
     }
 
-    /// The content key and the statement of a receipt.
+    /// Decrypts a receipt, and returns the entry's content key and the payee's statement.
     pub(crate) fn receipt(&mut self, receipt: &Receipt) -> Option<([u8; 32], Statement)> {
         let publics: Vec<[u8; 32]> = self.secrets.keys().copied().collect();
         publics.iter().find_map(|public| {

@@ -1,37 +1,37 @@
-//! Reading values by the section "Encoding" of the protocol, and why bytes are refused.
+//! A byte reader for the specification's "Encoding" section, and its error type.
 
 use thiserror::Error;
 
-/// Why bytes are not what they claim to be. Final: reject them.
+/// A decoding error. The error is permanent, so the input must be rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Refused {
-    /// Longer than any such record.
+    /// The input exceeds the maximum length for its type.
     #[error("length")]
     Length,
-    /// Not the encoding of a value.
+    /// The input is not the canonical encoding of any value.
     #[error("canonical")]
     Canonical,
-    /// Of a version other than 1.
+    /// The version is not 1.
     #[error("version")]
     Version,
-    /// Behind a tag other than 1 to 8.
+    /// The item or message tag is unknown.
     #[error("tag")]
     Tag,
-    /// Against a rule of the record, given here.
+    /// The record breaks the named validity rule.
     #[error("rule: {0}")]
     Rule(&'static str),
 }
 
-/// Fails with the name of a rule unless it holds.
+/// Returns [`Refused::Rule`] with `name` unless `holds` is true.
 pub(crate) fn rule(holds: bool, name: &'static str) -> Result<(), Refused> {
     if holds { Ok(()) } else { Err(Refused::Rule(name)) }
 }
 
-/// Bytes being read from the front.
+/// A cursor over the unread input bytes.
 pub(crate) struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// The bytes of one record, whose first byte must be the version.
+    /// Creates a reader for a record, after checking and skipping its version byte.
     pub(crate) fn versioned(bytes: &'a [u8]) -> Result<Self, Refused> {
         match bytes {
             [] => Err(Refused::Canonical),
@@ -74,7 +74,7 @@ impl<'a> Reader<'a> {
         Ok(u64::from_le_bytes(self.array()?))
     }
 
-    /// That many bytes, at most 8, little-endian.
+    /// Reads a little-endian integer of `count` bytes, at most 8.
     pub(crate) fn narrow(&mut self, count: usize) -> Result<u64, Refused> {
         let mut wide = [0; 8];
         let place = wide.get_mut(..count).ok_or(Refused::Canonical)?;
@@ -82,7 +82,7 @@ impl<'a> Reader<'a> {
         Ok(u64::from_le_bytes(wide))
     }
 
-    /// Six bytes, little-endian.
+    /// Reads an amount: a 6-byte little-endian integer.
     pub(crate) fn amount(&mut self) -> Result<u64, Refused> {
         self.narrow(6)
     }
@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
         (0..count).map(|_| value(self)).collect()
     }
 
-    /// Values up to the end of the bytes.
+    /// Reads values until the end of the input.
     pub(crate) fn repeated<T>(
         &mut self,
         mut value: impl FnMut(&mut Self) -> Result<T, Refused>,

@@ -1,4 +1,4 @@
-//! Every record of the protocol, read from bytes. Field names are those of the document's tables.
+//! Decoders for every protocol record. Field names match the specification's tables.
 
 mod bank;
 mod entry;
@@ -15,12 +15,12 @@ pub use receipt::{Receipt, Statement};
 use crate::hashes::hash;
 use crate::read::{Reader, Refused};
 
-/// A bank and a key.
+/// A device's identity: its home bank and signing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Author {
-    /// The home bank.
+    /// Number of the bank that settles this author's entries.
     pub bank: u16,
-    /// The signing key.
+    /// Ed25519 public key.
     pub key: [u8; 32],
 }
 
@@ -29,7 +29,7 @@ impl Author {
         Ok(Self { bank: reader.u16()?, key: reader.array()? })
     }
 
-    /// The 34 bytes: bank, key.
+    /// Encodes the author as 34 bytes: the little-endian bank number, then the key.
     pub fn to_bytes(self) -> [u8; 34] {
         let mut bytes = [0; 34];
         bytes[..2].copy_from_slice(&self.bank.to_le_bytes());
@@ -38,36 +38,36 @@ impl Author {
     }
 }
 
-/// What an item holds.
+/// A decoded record of any kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(clippy::large_enum_variant)] // Short-lived: read, then judged.
+#[allow(clippy::large_enum_variant)] // Values are short-lived, so boxing is not worthwhile.
 pub enum Record {
-    /// Tag 1.
+    /// A bank's authorisation of an online key (tag 1).
     Certificate(Certificate),
-    /// Tag 2.
+    /// An enrolment or spending grant (tag 2).
     Grant(Grant),
-    /// Tag 3.
+    /// A bank's statement of an author's payment outcomes (tag 3).
     Checkpoint(Checkpoint),
-    /// Tag 4.
+    /// A bank's order to refuse an author's payments (tag 4).
     Freeze(Freeze),
-    /// Tag 5.
+    /// A bank's signed time and freeze digest (tag 5).
     Bulletin(Bulletin),
-    /// Tag 6.
+    /// A double-spend proof (tag 6).
     Proof(Proof),
-    /// Tag 7.
+    /// An entry in an author's log (tag 7).
     Entry(Entry),
-    /// Tag 8.
+    /// A payee's signed acceptance or refusal (tag 8).
     Receipt(Receipt),
 }
 
-/// An item: a record, its id and, where there is just one, its signature.
+/// A decoded record with its id and signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// The hash of what is signed.
+    /// The record's id: a hash of its content, excluding signatures.
     pub id: [u8; 32],
-    /// The record.
+    /// The decoded record.
     pub record: Record,
-    /// The signature behind the record; a proof has its two inside.
+    /// The record's signature. `None` for a double-spend proof, whose two headers carry their own.
     pub signature: Option<[u8; 64]>,
 }
 
@@ -76,10 +76,10 @@ const PROOF_BYTES: usize = 337;
 const BODY_BYTES_MAX: usize = 4_096;
 
 impl Item {
-    /// Reads an item.
+    /// Decodes a tagged item, without verifying its signature.
     ///
     /// # Errors
-    /// Why the bytes are not one.
+    /// Returns [`Refused`] if the bytes are not a well-formed item.
     pub fn read(network: &[u8; 32], bytes: &[u8]) -> Result<Self, Refused> {
         if bytes.len() > ITEM_BYTES_MAX {
             return Err(Refused::Length);
@@ -126,7 +126,7 @@ impl Item {
 }
 
 impl Item {
-    /// The author that it is about: whose grant, checkpoint, freeze, proof or entry it is.
+    /// Returns the author that a grant, checkpoint, freeze, proof or entry belongs to.
     pub fn author(&self) -> Option<Author> {
         match &self.record {
             Record::Grant(record) => Some(record.author),
@@ -138,7 +138,7 @@ impl Item {
         }
     }
 
-    /// The headers that it shows: one of an entry, two of a proof.
+    /// Returns the item's signed headers: one for a log entry, two for a double-spend proof.
     pub fn headers(&self) -> Vec<SignedHeader> {
         match (&self.record, self.signature) {
             (Record::Entry(entry), Some(signature)) => {
@@ -150,7 +150,7 @@ impl Item {
     }
 }
 
-/// A record and directly behind it the signature that covers all of it.
+/// Decodes a record that is followed by its 64-byte signature, and computes its id.
 fn signed(
     network: &[u8; 32],
     context: &str,

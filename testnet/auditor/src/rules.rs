@@ -1,5 +1,5 @@
-//! The rules, a file for each. Every one looks at facts on its own and says what breaks it; what several
-//! need is worked out before, see [`crate::run`].
+//! The invariant checks, one per file. Each inspects a run's observations independently and returns
+//! its violations. [`crate::run`] prepares the data that they share.
 
 pub(crate) mod bank_records;
 pub(crate) mod bounds;
@@ -16,7 +16,7 @@ pub(crate) mod solvency;
 
 use crate::run::{Broken, Invariant};
 
-/// Something broken.
+/// Creates a violation of `invariant`, with a description and the ids of the items involved.
 fn broken(invariant: Invariant, what: String, items: &[[u8; 32]]) -> Broken {
     Broken { invariant, what, items: items.to_vec() }
 }

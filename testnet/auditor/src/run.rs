@@ -1,9 +1,9 @@
-//! Judging whole runs: [`judge`] looks at the facts of a run and says which invariants were broken, and
-//! by what.
+//! Audits a whole test run: [`judge`] checks its observations and returns every invariant
+//! violation.
 //!
-//! The rules stand in `rules/`, a file for each invariant. What several of them need is worked out
-//! once before: items are read (`known`), the books added up from their postings (`books`), and what
-//! each bank should have decided is told from what reached it (`intake`).
+//! The checks are in `rules/`, one file per invariant. They share three preparation steps: decoding
+//! the items (`decoded`), replaying each bank's journal (`books`), and deriving each bank's
+//! expected decisions from the items that reached it (`intake`).
 
 use crate::books::Books;
 use crate::facts::{BankFacts, Facts};
@@ -13,28 +13,31 @@ use crate::read::Refused;
 use crate::rules;
 use std::fmt;
 
-/// What can be broken.
+/// An invariant that the auditor checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Invariant {
-    /// I1: the same items come to the same core, and quiet components hold one.
+    /// I1: the same items yield the same core set, and connected nodes in an idle network agree on
+    /// it.
     Convergence,
-    /// I2: what an honest payee accepted from an honest payer settles.
+    /// I2: a payment that an honest payee accepts from an honest payer is settled.
     NoHonestLoss,
-    /// I3: no grant settles above limit and guarantee.
+    /// I3: no grant pays more than its limit plus the guarantee.
     Solvency,
-    /// I4: every transaction balances, and no balance is made up.
+    /// I4: every transaction balances, and reported balances match the postings.
     Conservation,
-    /// I5: an entry settles at most once, and gets one answer for ever.
+    /// I5: an entry settles at most once, and its final outcome never changes.
     ExactlyOnce,
-    /// I6: two headers that contradict each other end as a proof everywhere, and a freeze.
+    /// I6: contradicting headers lead to a double-spend proof on every reachable node, and to a
+    /// freeze.
     Evidence,
-    /// I7: nobody honest ever contradicts itself, and nothing leaves before it is durable.
+    /// I7: an honest author never contradicts itself, and persists every item before sending it.
     NoFraming,
-    /// I8: nobody holds more, or verifies more, than the limits.
+    /// I8: no node stores or verifies more than the protocol's limits allow.
     Bounded,
-    /// The loss rule: who is paid, from what, in which order, and when reserves return.
+    /// Payees are paid from the right funds in the right order, and reserves are not released
+    /// early.
     LossRule,
-    /// What a bank signs verifies, has one content, and says what its books say.
+    /// A bank's records verify, never conflict with each other, and match its journal.
     BankRecords,
 }
 
@@ -55,14 +58,14 @@ impl fmt::Display for Invariant {
     }
 }
 
-/// One thing that was broken.
+/// One violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Broken {
-    /// Which invariant.
+    /// The violated invariant.
     pub invariant: Invariant,
-    /// What happened, for people.
+    /// A human-readable description of the violation.
     pub what: String,
-    /// The ids of the items that show it.
+    /// Ids of the items, or keys of the authors, involved in the violation.
     pub items: Vec<[u8; 32]>,
 }
 
@@ -77,17 +80,18 @@ impl fmt::Display for Broken {
     }
 }
 
-/// A bank with its books added up and its intake judged.
+/// A bank's observations, with its replayed journal and expected decisions.
 pub(crate) struct Bank<'a> {
     pub(crate) facts: &'a BankFacts,
     pub(crate) books: Books,
     pub(crate) intake: Intake<'a>,
 }
 
-/// All that was broken in a run; nothing is what one hopes for.
+/// Checks a run against all invariants and returns the violations, sorted. An empty list means that
+/// the run passed.
 ///
 /// # Errors
-/// When the network definition of the facts is none.
+/// Returns [`Refused`] if the run's network definition does not decode.
 pub fn judge(facts: &Facts) -> Result<Vec<Broken>, Refused> {
     let known = DecodedFacts::read(facts)?;
     let honest = facts.banks.iter().filter(|bank| bank.honest);

@@ -1,4 +1,4 @@
-//! The section "Sealing" of the protocol: opening bodies and receipts.
+//! Decrypts entry bodies and receipts, following the specification's "Sealing" section.
 
 use crate::hashes::hash;
 use crate::read::{Reader, Refused};
@@ -6,22 +6,22 @@ use crate::records::{Author, Receipt, Statement};
 use chacha20::ChaCha20;
 use chacha20::cipher::{KeyIvInit, StreamCipher};
 
-/// The three kinds of body that are sealed.
+/// The entry kinds that have an encrypted body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sealed {
-    /// Kind 1.
+    /// A payment (kind 1).
     Payment,
-    /// Kind 2.
+    /// A refund (kind 2).
     Refund,
-    /// Kind 3.
+    /// A request for a new spending grant (kind 3).
     GrantRequest,
 }
 
-/// What a body says.
+/// A decrypted entry body.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The fields of the document's table, in its order.
+#[allow(missing_docs)] // Fields are as in the specification's table.
 pub enum Plaintext {
-    /// Of a payment.
+    /// The body of a payment.
     Payment {
         payee: Author,
         request: [u8; 8],
@@ -30,17 +30,17 @@ pub enum Plaintext {
         place: Option<(i16, i16)>,
         group: Option<[u8; 8]>,
     },
-    /// Of a refund.
+    /// The body of a refund.
     Refund { payee: Author, original: [u8; 32], sum: u64, memo: String },
-    /// Of a grant request.
+    /// The body of a request for a new spending grant.
     GrantRequest { serial: u16, limit: u64 },
 }
 
 impl Plaintext {
-    /// Reads the plaintext of that kind.
+    /// Decodes the decrypted body of an entry of the given kind.
     ///
     /// # Errors
-    /// Why the bytes are not one.
+    /// Returns [`Refused`] if the bytes are not a well-formed body of that kind.
     pub fn read(kind: Sealed, bytes: &[u8]) -> Result<Self, Refused> {
         let mut reader = Reader::plain(bytes);
         let plaintext = match kind {
@@ -66,7 +66,7 @@ impl Plaintext {
         Ok(plaintext)
     }
 
-    /// Whom it pays.
+    /// Returns the payee, or `None` for a grant request.
     pub fn payee(&self) -> Option<Author> {
         match self {
             Self::Payment { payee, .. } | Self::Refund { payee, .. } => Some(*payee),
@@ -75,25 +75,25 @@ impl Plaintext {
     }
 }
 
-/// Why a body does not open.
+/// An error from decrypting an entry body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Closed {
-    /// Too short for its kind.
+    /// The body is too short for its entry kind.
     Malformed,
-    /// The view tag is another reader's.
+    /// The body is not addressed to this payee: its view tag is absent or does not match.
     NotForReader,
-    /// The key does not fit.
+    /// The key commitment check failed, so the content key is wrong.
     Commitment,
-    /// The key fits and the entry says nothing.
+    /// The content key is right, but the plaintext does not decode.
     Nothing(Refused),
 }
 
-/// The secret that two X25519 keys share; none when it is all zero.
+/// Computes an X25519 shared secret. Returns `None` if the result is all zero.
 pub fn agree(secret: &[u8; 32], public: &[u8; 32]) -> Option<[u8; 32]> {
     Some(x25519_dalek::x25519(*secret, *public)).filter(|shared| *shared != [0; 32])
 }
 
-/// The content key that author and home bank derive.
+/// Derives an entry body's content key from the secret that the author shares with its bank.
 pub fn content_key(network: &[u8; 32], shared: &[u8; 32], head: &[u8]) -> [u8; 32] {
     hash("hundi v1 body content key", network, &[shared, head])
 }
@@ -131,10 +131,10 @@ fn split(kind: Sealed, body: &[u8]) -> Result<Body<'_>, Closed> {
     read().map_err(|_: Refused| Closed::Malformed)
 }
 
-/// Opens a body with a content key.
+/// Decrypts and decodes an entry body with a content key.
 ///
 /// # Errors
-/// Why it does not open.
+/// Returns [`Closed`] if the body is malformed, the key is wrong or the plaintext does not decode.
 pub fn open(
     network: &[u8; 32],
     kind: Sealed,
@@ -153,10 +153,11 @@ pub fn open(
     plaintext.map_err(Closed::Nothing)
 }
 
-/// Opens a body as its payee, with what it shares with the author.
+/// Decrypts an entry body as its payee, using the secret that the payee shares with the author.
 ///
 /// # Errors
-/// Why it does not open.
+/// Returns [`Closed::NotForReader`] if the view tag is absent or does not match, and otherwise
+/// fails like [`open`].
 pub fn open_as_payee(
     network: &[u8; 32],
     kind: Sealed,
@@ -173,7 +174,8 @@ pub fn open_as_payee(
     open(network, kind, head, body, &xor(&wrapped, &derive("hundi v1 body wrap")))
 }
 
-/// Opens a receipt with a content key.
+/// Decrypts a receipt with the entry's content key. Returns `None` if the key is wrong or the
+/// statement does not decode.
 pub fn open_receipt(network: &[u8; 32], receipt: &Receipt, key: &[u8; 32]) -> Option<Statement> {
     let derived = hash("hundi v1 receipt stream", network, &[key, &receipt.iv]);
     let text = stream(derived, &receipt.sealed);
@@ -183,7 +185,8 @@ pub fn open_receipt(network: &[u8; 32], receipt: &Receipt, key: &[u8; 32]) -> Op
     Statement::read(&text).ok().filter(|_| fits)
 }
 
-/// The content key that a receipt discloses to the bank that shares `shared` with its signer.
+/// Unwraps the content key in a receipt, using the secret that the bank shares with the receipt's
+/// signer.
 pub fn disclosed(network: &[u8; 32], receipt: &Receipt, shared: &[u8; 32]) -> [u8; 32] {
     let wrap = hash("hundi v1 receipt wrap", network, &[shared, &receipt.iv]);
     xor(&receipt.wrapped_key, &wrap)

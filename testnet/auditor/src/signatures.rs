@@ -1,39 +1,40 @@
-//! The sections "Signatures and keys" and "Who may sign" of the protocol.
+//! Verifies record signatures, following the specification's "Signatures and keys" and "Who may
+//! sign" sections.
 
 use crate::records::{Certificate, Item, Network, ROLE_ISSUE, ROLE_SETTLE, Record};
 use ed25519_zebra::{Signature, VerificationKey};
 use thiserror::Error;
 
-/// Why a well-formed item does not verify.
+/// The reason why a well-formed item fails verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Unverified {
-    /// Its bank is not in the network.
+    /// The item's bank is not in the network definition.
     #[error("bank")]
     Bank,
-    /// The certificate it names is not held.
+    /// The certificate that the item refers to is missing.
     #[error("certificate")]
     Certificate,
-    /// That certificate has not the role.
+    /// The certificate lacks the role that this record kind requires.
     #[error("role")]
     Role,
-    /// A bulletin ahead of its epoch.
+    /// A bulletin's time is later than its epoch allows.
     #[error("time")]
     Time,
-    /// A signature that does not hold.
+    /// A signature is invalid.
     #[error("signature")]
     Signature,
 }
 
-/// Whether a signature over an id holds, by ZIP 215.
+/// Returns whether an Ed25519 signature over a record id is valid under ZIP 215.
 pub fn holds(key: &[u8; 32], id: &[u8; 32], signature: &[u8; 64]) -> bool {
     let signature = Signature::from(*signature);
     VerificationKey::try_from(*key).is_ok_and(|key| key.verify(&signature, id).is_ok())
 }
 
-/// Verifies an item with the certificates held, which were verified before.
+/// Verifies an item against `certificates`, which the caller must have verified already.
 ///
 /// # Errors
-/// Why it does not verify.
+/// Returns [`Unverified`] with the first check that failed.
 pub fn verify(
     network: &Network,
     certificates: &[Certificate],

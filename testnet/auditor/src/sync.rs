@@ -1,6 +1,8 @@
-//! The sections "Digests" and "Sync sessions" of the protocol: what the messages of a session say,
-//! and the values that its sides compare. It runs no session. [`symbols`] sums up sets and finds
-//! what differs, [`vector`] reads what is said of authors and banks.
+//! Parses sync messages and computes the values that peers compare, following the specification's
+//! "Digests" and "Sync sessions" sections. It does not run sessions.
+//!
+//! [`symbols`] encodes sets and finds their differences. [`vector`] parses the per-author and
+//! per-bank state summaries.
 
 pub mod symbols;
 pub mod vector;
@@ -10,7 +12,7 @@ use crate::read::{Reader, Refused};
 use symbols::{P, Pair, SKETCH_BYTES, SYMBOLS_MAX, Symbol};
 use vector::{BankVector, Vector, Want};
 
-/// The sum of a set of elements, 2,048 bytes.
+/// Computes the 2,048-byte LtHash sum of a set of elements.
 pub fn sum(elements: &[[u8; 32]]) -> Vec<u8> {
     let mut lanes = [0u16; 1024];
     for element in elements {
@@ -24,33 +26,33 @@ pub fn sum(elements: &[[u8; 32]]) -> Vec<u8> {
     lanes.iter().flat_map(|lane| lane.to_le_bytes()).collect()
 }
 
-/// The digest of a core from the sum of its elements.
+/// Computes the digest of a replica's core set from the [`sum`] of its elements.
 pub fn digest(network: &[u8; 32], sum: &[u8]) -> [u8; 32] {
     hash("hundi v1 accumulator digest", network, &[sum])
 }
 
-/// The position of an author, by its 34 bytes.
+/// Computes an encoded author's position, the keyed hash that assigns it to a sync range.
 pub fn position(network: &[u8; 32], author: &[u8; 34]) -> u64 {
     let key = blake3::derive_key("hundi v1 position", network);
     let hash = blake3::keyed_hash(&key, author);
     hash.as_bytes().iter().take(8).fold(0, |position, byte| position << 8 | u64::from(*byte))
 }
 
-/// What a key of a session is for.
+/// Selects one of the keys that a sync session derives from the handshake hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// The value of the initiator.
+    /// The key for the initiator's fingerprints.
     Initiator,
-    /// The value of the responder.
+    /// The key for the responder's fingerprints.
     Responder,
-    /// Author tags.
+    /// The key for author tags, the short ids of authors and banks.
     ShortId,
-    /// Tags of hashes.
+    /// The key for tags of record ids and set elements.
     Tag,
 }
 
-/// The first bytes of what a session makes of `bytes`, under its key for `purpose`: a fingerprint
-/// of a sum, a wide tag of a hash.
+/// Returns the first `N` bytes of the keyed hash of `bytes` under the session key for `purpose`.
+/// Fingerprints and tags are both computed this way.
 pub fn keyed<const N: usize>(handshake_hash: &[u8; 32], purpose: Purpose, bytes: &[u8]) -> [u8; N] {
     let context = match purpose {
         Purpose::Initiator => "hundi v1 sync initiator",
@@ -64,44 +66,45 @@ pub fn keyed<const N: usize>(handshake_hash: &[u8; 32], purpose: Purpose, bytes:
     first
 }
 
-/// The wide tag of a hash.
+/// Computes the session's 64-bit tag of a record id or set element.
 pub fn wide_tag(handshake_hash: &[u8; 32], of: &[u8; 32]) -> u64 {
     u64::from_le_bytes(keyed(handshake_hash, Purpose::Tag, of))
 }
 
-/// The tag of a hash: the bytes behind the first four of its wide tag.
+/// Computes the session's 32-bit tag of a hash: bytes 4 to 7 of its [`wide_tag`].
 pub fn tag(handshake_hash: &[u8; 32], of: &[u8; 32]) -> u32 {
     let [_, _, _, _, tag @ ..] = keyed::<8>(handshake_hash, Purpose::Tag, of);
     u32::from_le_bytes(tag)
 }
 
-/// The short tag of ids.
+/// Computes the session's 16-bit tag of a list of record ids.
 pub fn short_tag(handshake_hash: &[u8; 32], ids: &[[u8; 32]]) -> u16 {
     u16::from_le_bytes(keyed(handshake_hash, Purpose::Tag, ids.as_flattened()))
 }
 
-/// The author tag of a subject: of an author by its 34 bytes, of a bank by its number's 2.
+/// Computes the session's 40-bit short id of an encoded author (34 bytes) or bank number (2 bytes).
 pub fn author_tag(handshake_hash: &[u8; 32], subject: &[u8]) -> u64 {
     1 + u64::from_le_bytes(keyed(handshake_hash, Purpose::ShortId, subject)) % (P - 1)
 }
 
-/// A subject and its element as symbols sum them up.
+/// Returns the (author tag, state tag) pair that represents an author or bank in reconciliation
+/// symbols.
 pub fn pair(handshake_hash: &[u8; 32], subject: &[u8], element: &[u8; 32]) -> Pair {
     (author_tag(handshake_hash, subject), tag(handshake_hash, element).max(1))
 }
 
-/// Values in one list of a message.
+/// Maximum number of values in one list of a sync message.
 const LIST_MAX: usize = 2048;
-/// Bytes of the largest message besides an item, without its tag.
+/// Maximum size of a non-item sync message, in bytes, excluding its tag.
 const MESSAGE_BYTES_MAX: usize = 61_440;
-/// Elements that a range may list.
+/// Maximum number of elements listed for one range.
 const ELEMENTS_MAX: u8 = 64;
-/// Positions of own authors beside a sketch.
+/// Maximum number of the sender's own author positions that accompany a sketch.
 const OWN_MAX: usize = 4;
 
-/// A message of a session.
+/// A decoded sync session message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // As the document names them.
+#[allow(missing_docs)] // See "Messages" in the specification.
 pub enum Message {
     Open { core: [u8; 6], head: [u8; 2] },
     OpenMore { force: bool, core: [u8; 6], head: [u8; 2] },
@@ -122,47 +125,47 @@ pub enum Message {
     Equal([u8; 2]),
 }
 
-/// A range of positions.
+/// A range of author positions that share a bit prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Range {
-    /// How many bits its positions share.
+    /// Length of the shared prefix, in bits.
     pub bits: u8,
-    /// Its first position.
+    /// The lowest position in the range.
     pub first: u64,
 }
 
-/// What symbols are of.
+/// The set that a stream of reconciliation symbols encodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stream {
-    /// Banks and evidence.
+    /// The set of bank records, freezes and double-spend proofs.
     Head,
-    /// The core of the authors in a range.
+    /// The replicated state of the authors in a range.
     Core(Range),
 }
 
-/// A sketch, and the places that come with it.
+/// A sketch for estimating the size of a set difference, with hints on which authors to sync first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sketch {
-    /// Its cells.
+    /// The sketch's one-byte cells, level by level.
     pub cells: Vec<u8>,
-    /// The highest 16 bits of positions of own authors.
+    /// The top 16 bits of the positions of the sender's own authors.
     pub own: Vec<u16>,
 }
 
-/// What a range holds.
+/// The description of one range in a `ranges` message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// The sums of its sixteen children.
+    /// The sums of the range's 16 subranges.
     Children(Vec<u64>),
-    /// Author tags and state tags.
+    /// The (author tag, state tag) pair of every author in the range.
     Elements(Vec<Pair>),
 }
 
 impl Message {
-    /// Reads a message with its tag.
+    /// Decodes a sync message, including its tag byte.
     ///
     /// # Errors
-    /// When the bytes are not one of the table.
+    /// Returns [`Refused`] if the bytes are not a well-formed sync message.
     pub fn read(bytes: &[u8]) -> Result<Self, Refused> {
         let (kind, rest) = bytes.split_first().ok_or(Refused::Canonical)?;
         match kind {
@@ -236,7 +239,7 @@ impl Message {
 }
 
 impl Range {
-    /// Whether a position lies in it.
+    /// Returns whether an author position lies in the range.
     pub fn contains(&self, position: u64) -> bool {
         self.bits == 0 || (position ^ self.first) >> (64 - u32::from(self.bits)) == 0
     }

@@ -1,6 +1,6 @@
-//! Writes the seeds of every target into the corpus directory given as argument:
-//! `cargo run -p hundi-fuzz --example seeds -- testnet/fuzz/corpus`. Files that a fuzzer found
-//! stay where they are.
+//! Writes every fuzz target's seed inputs into the given corpus directory:
+//! `cargo run -p hundi-fuzz --example seeds -- testnet/fuzz/corpus`. Inputs that a fuzzer found are
+//! left in place.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! What anybody on a box's Wi-Fi can say at its board for groups.
+//! Fuzz target for the group message board, which accepts requests from anybody on a village hub's
+//! Wi-Fi.
 
 use hundi_engine::board::{Board, InMemory, Label, Parcel, Question, Sender, covers};
 use hundi_ledger::codec::encode;
@@ -17,7 +18,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     vec![encode(&Question { parcel: None, ..question(2) })]
 }
 
-/// A question has one spelling and, repeated, the same answer. It gets only news, and takes nobody else's parcel away.
+/// Checks that a request has a canonical encoding and is idempotent, returns only data that the
+/// sender lacks, and never removes another member's data.
 pub(crate) fn board(bytes: &[u8]) {
     let Ok(asked) = Question::decode(bytes) else { return };
     assert_eq!(encode(&asked), bytes);

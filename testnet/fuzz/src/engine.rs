@@ -1,6 +1,6 @@
-//! Two devices and a link between them, driven by arbitrary actions: whatever arrives, is lost or
-//! crashes, no device signs a contradiction (invariant I7) and nothing is sent before what it names
-//! is durable.
+//! Fuzz target that drives two linked device engines with arbitrary actions, including message loss
+//! and crashes. No device may sign contradicting entries (invariant I7), or send a message before
+//! the data that it depends on is durable.
 
 use crate::replica::Memory;
 use crate::world::{self, PAYEE, PAYER};
@@ -20,7 +20,7 @@ use hundi_ledger::sign::Verifier;
 use hundi_ledger::sync::TAG_ITEM;
 use std::collections::{BTreeMap, VecDeque};
 
-/// Actions of one input that are looked at.
+/// Maximum number of actions taken from one input.
 const ACTIONS_MAX: usize = 128;
 
 struct Device {
@@ -28,13 +28,13 @@ struct Device {
     engine: Engine,
     items: Memory,
     state: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// Persists not yet durable.
+    /// Pending write batches, with their numbers.
     waiting: VecDeque<(u64, Vec<Write>)>,
     durable: u64,
     last: u64,
-    /// Sent, with the persist that must be durable first.
+    /// Outgoing messages, each with the number of the write that must be durable first.
     sent: VecDeque<(u64, LinkId, Payload)>,
-    /// Entries of its own key that became durable and that it signed itself.
+    /// Durable entries that this device signed itself.
     own: BTreeMap<Hash, Claim>,
     requests: Vec<PaymentRequest>,
 }
@@ -47,7 +47,7 @@ fn load(seed: u8, items: Vec<Vec<u8>>, state: Vec<(Vec<u8>, Vec<u8>)>) -> Engine
     };
     let network = world::world().network.clone();
     let loaded = Engine::load(
-        // So that a link of any kind may come up.
+        // A village hub (box) accepts every kind of link.
         Config { is_box: true, ..Config::default() },
         network,
         Some(keys),
@@ -99,7 +99,7 @@ impl Device {
         }
     }
 
-    /// The oldest persist becomes durable.
+    /// Makes the oldest pending write durable.
     fn persist(&mut self, now_ms: u64) {
         let Some((number, writes)) = self.waiting.pop_front() else { return };
         for write in writes {
@@ -130,7 +130,7 @@ impl Device {
         }
     }
 
-    /// The process dies: what was not durable is lost.
+    /// Simulates a crash that loses all pending writes, and reloads the engine.
     fn crash(&mut self) {
         self.waiting.clear();
         self.sent.clear();
@@ -140,7 +140,7 @@ impl Device {
         self.engine = load(self.seed, items, state);
     }
 
-    /// The next message that may leave.
+    /// Pops the next outgoing message, if the write that it depends on is durable.
     fn leave(&mut self) -> Option<(LinkId, Vec<u8>)> {
         let (after, link, payload) = self.sent.pop_front()?;
         if after > self.durable {
@@ -155,7 +155,8 @@ impl Device {
     }
 }
 
-/// Each action is two bytes, what and with what; some take more of what follows.
+/// Runs the input as a list of actions. Each is an opcode byte and an argument byte, and some
+/// consume further bytes.
 pub(crate) fn engine(bytes: &[u8]) {
     run(bytes);
 }
@@ -267,7 +268,7 @@ fn request(with: u8) -> Command {
     })
 }
 
-/// A payment between the two from end to end, and the same with the payer's device crashing.
+/// Returns two seed inputs: a complete payment, and one during which the payer's device crashes.
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let both = |what: u8, with: u8| [what << 1, with, what << 1 | 1, with];
     let talk = || (0..8).flat_map(|_| [both(70, 15), both(20, 15)]).flatten();
@@ -289,7 +290,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     vec![whole, crashed]
 }
 
-/// A link that receives a request for grants, a gateway's proof or a truncated card.
+/// Returns seed inputs in which a link receives a request for grants, a gateway's key proof or a
+/// truncated name card.
 pub(crate) fn message_seeds() -> Vec<Vec<u8>> {
     let author = world::world().payer;
     let watch = List::<_, 1>::new(vec![(author, Some(1_u16))]).unwrap_or_default();

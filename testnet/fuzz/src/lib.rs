@@ -1,9 +1,9 @@
 //! Fuzz targets: properties that must hold for any input from a peer, a file or a user.
 //!
-//! Every target is a function from bytes that panics when a law is broken: decoding never panics,
-//! what decodes encodes to the same bytes, replicas that have seen the same items are equal. The
-//! binary `fuzz` drives one of them with libFuzzer (`run.sh TARGET SECONDS`); the tests here replay
-//! the corpus without it. The target `canary` must fail, to show that the net catches.
+//! Each target takes bytes and panics if a property is violated. For example, decoding never
+//! panics, decoded values re-encode to the same bytes, and replicas with the same items are equal.
+//! The `fuzz` binary runs one target under libFuzzer (`run.sh TARGET SECONDS`), and the tests here
+//! replay the corpus without it. The `canary` target must fail, to show that the fuzzer finds bugs.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod board;
@@ -21,10 +21,10 @@ mod world;
 
 pub use seeds::seeds;
 
-/// A target: takes any bytes, panics if a law is broken.
+/// A fuzz target. It accepts any bytes, and panics if a property is violated.
 pub type Target = fn(&[u8]);
 
-/// Every target by name.
+/// All fuzz targets, with their names.
 pub const TARGETS: &[(&str, Target)] = &[
     ("item", records::item),
     ("network", records::network),
@@ -51,12 +51,13 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("canary", canary),
 ];
 
-/// The target of that name.
+/// Looks up a fuzz target by name.
 pub fn target(name: &str) -> Option<Target> {
     TARGETS.iter().find(|(known, _)| *known == name).map(|(_, target)| *target)
 }
 
-/// Fails on purpose, but only for bytes that a fuzzer must learn one after the other.
+/// Panics on purpose for a five-byte prefix, which a coverage-guided fuzzer must discover byte by
+/// byte.
 fn canary(bytes: &[u8]) {
     if let [b'h', b'u', b'n', b'd', b'i', ..] = bytes {
         panic!("the canary sings");
@@ -90,7 +91,8 @@ mod tests {
         }
     }
 
-    /// Every message of a session is taken somewhere, *more* also with a sketch.
+    /// Every sync message type must be accepted for some input, including a *more* message with a
+    /// sketch.
     #[test]
     fn the_corpus_reaches_every_message_of_a_session() {
         let mut reached = meeting::Reached::new();
@@ -105,7 +107,8 @@ mod tests {
         }
     }
 
-    /// The dictionary of the target has the tags that mutation does not find.
+    /// The fuzzer's dictionary must list these author tags, because random mutation does not find
+    /// them.
     #[test]
     fn the_dictionary_has_the_extreme_tags() {
         let dictionary = include_str!("../session.dict");

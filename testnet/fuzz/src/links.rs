@@ -1,10 +1,9 @@
-//! The pure decoders of links and files.
+//! Fuzz targets for the decoders of transport messages and files.
 
 use hundi_transport_libp2p::opening;
 use hundi_transports::{ble, channel, container, frame, signal};
 
-/// Any stream is frames up to some point, none longer than allowed, and its whole frames are the
-/// beginning of the stream.
+/// Checks that decoded frames respect the size limit, and re-encode to a prefix of the stream.
 pub(crate) fn frame(bytes: &[u8]) {
     let bytes_max = bytes.first().map_or(64, |first| 16 * usize::from(*first));
     if let Ok((bodies, at_boundary)) = frame::decode_all(bytes, bytes_max) {
@@ -20,14 +19,15 @@ pub(crate) fn frame(bytes: &[u8]) {
     }
 }
 
-/// A signal has one spelling.
+/// Checks that a decoded signal re-encodes to the same bytes.
 pub(crate) fn signal(bytes: &[u8]) {
     if let Ok(signal) = signal::decode(bytes) {
         assert_eq!(signal.encode(), bytes);
     }
 }
 
-/// A file gives up its intact items; a complete one has one spelling.
+/// Checks that a complete container file re-encodes to the same bytes, and that a damaged one
+/// yields its intact items.
 pub(crate) fn container(bytes: &[u8]) {
     let Ok(contents) = container::decode(bytes) else { return };
     let items = contents.items.iter().map(Vec::as_slice);
@@ -40,12 +40,14 @@ pub(crate) fn container(bytes: &[u8]) {
     }
 }
 
-/// Of arbitrary bytes only the first message of a handshake between strangers may be accepted.
+/// Checks that arbitrary bytes are accepted at most as the first, unauthenticated message of a
+/// handshake.
 pub(crate) fn channel(bytes: &[u8]) {
     assert!(channel::read_arbitrary(bytes) <= 1);
 }
 
-/// An opening message has one spelling.
+/// Checks that a decoded opening message is within the size limit, and re-encodes to the same
+/// bytes.
 pub(crate) fn opening(bytes: &[u8]) {
     if let Ok(decoded) = opening::decode(bytes) {
         assert_eq!(opening::encode(&decoded), bytes);
@@ -53,7 +55,7 @@ pub(crate) fn opening(bytes: &[u8]) {
     }
 }
 
-/// Nothing off the air brings a link up without its keys.
+/// Checks that arbitrary Bluetooth input cannot establish a link without the keys.
 pub(crate) fn ble(bytes: &[u8]) {
     assert_eq!(ble::read_arbitrary(bytes), 0);
 }

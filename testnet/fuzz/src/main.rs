@@ -1,4 +1,4 @@
-//! Drives the target named by `HUNDI_FUZZ_TARGET` with libFuzzer. Use `run.sh`.
+//! Runs the fuzz target named by `HUNDI_FUZZ_TARGET` under libFuzzer. Start it with `run.sh`.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,6 +1,6 @@
-//! Whole sessions of two replicas that differ, with a link that the input may have drop, double,
-//! change or swap messages. The two sides speak the protocol for as long as the link lets them, so
-//! that a change falls into every part of it.
+//! Runs complete sync sessions between two different replicas, over a link on which the fuzz input
+//! can drop, duplicate, corrupt or reorder messages. Both sides follow the protocol, so that
+//! mutations reach every stage of it.
 
 use crate::replica::Node;
 use crate::symbols;
@@ -14,25 +14,25 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 const TAG_TURN: u8 = 4;
 const TAG_MORE: u8 = 7;
-/// Bytes that a session may hold.
+/// Maximum memory use of a sync session.
 const MEMORY_BYTES_MAX: usize = 1 << 20;
-/// Turns of both sides together that a session over a link that changes nothing may take here.
+/// Maximum number of turns, for both sides together, in a session whose messages are not altered.
 const HONEST_TURNS_MAX: u32 = 48;
-/// Sessions over such a link after which two replicas agree, wherever they start.
+/// Maximum number of unaltered sessions that any two replicas need to converge.
 const HONEST_SESSIONS_MAX: u8 = 6;
-/// Things that one input does to messages.
+/// Maximum number of message alterations per input.
 const CHANGES_MAX: usize = 64;
-/// Bytes of the header of an input.
+/// Size of the input's header, which encodes the `Plan`.
 const HEADER_BYTES: usize = 18;
 
-/// Authors of the crowd that both sides hold, and that each holds besides.
+/// Numbers of filler authors: those that both replicas hold, and those that only each one holds.
 const CROWDS: [(u8, u8); 8] =
     [(0, 0), (4, 1), (10, 6), (16, 12), (20, 17), (4, 40), (0, 46), (80, 3)];
 
-/// What a run has come across: the messages that a session took, by tag, and of `more` those with a
-/// sketch under [`SKETCHED`].
+/// Number of accepted sync messages, by tag. *More* messages with a sketch also count under
+/// [`SKETCHED`].
 pub(crate) type Reached = BTreeMap<u8, u32>;
-/// Stands for the tag of *more* with a sketch.
+/// Pseudo-tag for a *more* message that carries a sketch of the sender's set.
 pub(crate) const SKETCHED: u8 = 0x80 | TAG_MORE;
 
 pub(crate) fn reached(into: &mut Reached, message: &[u8]) {
@@ -43,7 +43,7 @@ pub(crate) fn reached(into: &mut Reached, message: &[u8]) {
     }
 }
 
-/// The input, taken from the front; when it has ended there are zeros.
+/// Reader over the fuzz input, which yields zeros once exhausted.
 struct Input<'a>(&'a [u8]);
 
 impl Input<'_> {
@@ -64,8 +64,8 @@ impl Input<'_> {
     }
 }
 
-/// How two replicas meet, from the header of an input: flags, crowd and scopes, and which items of
-/// the pool each holds.
+/// Initial state of the two replicas, from the input's header: session flags, filler authors,
+/// scopes, and a bit mask of the pool items that each holds.
 struct Plan {
     flags: u8,
     crowd: usize,
@@ -137,7 +137,7 @@ fn fill(mut node: Node, crowd: usize, side: usize) -> Node {
     node
 }
 
-/// A node without a scope that holds one side of a crowd. Made once in every thread.
+/// Returns a full-scope node that holds one side's filler authors. Cached per thread.
 fn villager(crowd: usize, side: usize) -> Node {
     thread_local! {
         static NODES: Vec<[Node; 2]> = (0..CROWDS.len())
@@ -147,7 +147,7 @@ fn villager(crowd: usize, side: usize) -> Node {
     NODES.with(|nodes| nodes[crowd][side].clone())
 }
 
-/// Takes what arrived as a node does, if it verifies.
+/// Verifies a received item and applies it to the node. Invalid items are ignored.
 fn take(node: &mut Node, bytes: &[u8], world: &World) {
     let network = world.network.id();
     let Ok(item) = Item::decode(&network, bytes) else { return };
@@ -167,7 +167,8 @@ fn take(node: &mut Node, bytes: &[u8], world: &World) {
     }
 }
 
-/// The first byte has been looked at by the caller and is the first of the header.
+/// Runs one session with the input's alterations, then checks that unaltered sessions converge. The
+/// first byte, which the caller has inspected, is part of the header.
 pub(crate) fn meeting(bytes: &[u8]) -> Reached {
     let mut input = Input(bytes);
     let plan = Plan::read(&mut input);
@@ -177,7 +178,7 @@ pub(crate) fn meeting(bytes: &[u8]) -> Reached {
     contact.run(&mut input);
     let Contact { mut nodes, reached, .. } = contact;
     if plan.scopes == [Range::ALL; 2] {
-        // Whatever became of it, honest sessions make up for it.
+        // Whatever the alterations did, unaltered sessions must then converge.
         for link in 8.. {
             let equal = nodes[0].replica.digest() == nodes[1].replica.digest();
             if equal {
@@ -193,7 +194,7 @@ pub(crate) fn meeting(bytes: &[u8]) -> Reached {
     reached
 }
 
-/// Two nodes, their sessions and the link between them.
+/// Two nodes, their sync sessions and the link between them.
 struct Contact {
     nodes: [Node; 2],
     sessions: [Session; 2],
@@ -201,7 +202,7 @@ struct Contact {
     done: [Option<bool>; 2],
     errors: usize,
     turns: [u32; 2],
-    /// Nothing was done to any message so far.
+    /// Whether no message has been altered so far.
     untouched: bool,
     changes: usize,
     reached: Reached,
@@ -231,8 +232,8 @@ impl Contact {
         contact
     }
 
-    /// Carries messages until there are none. The input says after how many of them something is
-    /// done to one.
+    /// Delivers messages until the queue is empty. The input specifies how many pass unchanged
+    /// before each alteration.
     fn run(&mut self, input: &mut Input<'_>) {
         let mut pass = input.byte();
         while let Some((from, message)) = self.queue.pop_front() {
@@ -257,11 +258,11 @@ impl Contact {
 
     fn change(&mut self, from: usize, mut message: Vec<u8>, input: &mut Input<'_>) {
         match input.byte() % 8 {
-            // Dropped.
+            // Drop the message.
             0 => return,
-            // Doubled.
+            // Duplicate the message.
             1 => self.deliver(from, &message),
-            // One byte is another one.
+            // Flip bits in one byte.
             2 => {
                 let (at, bits) = (input.wide(2) as usize, input.byte());
                 let length = message.len().max(1);
@@ -269,25 +270,26 @@ impl Contact {
                     *byte ^= bits;
                 }
             }
-            // Cut short.
+            // Truncate the message.
             3 => message.truncate(input.wide(2) as usize),
-            // Another message in its place.
+            // Replace the message with input bytes.
             4 => {
                 let length = usize::from(input.byte());
                 message = input.take(length);
             }
-            // Another message before it.
+            // Inject another message first.
             5 => {
                 let length = usize::from(input.byte());
                 let before = input.take(length);
                 self.deliver(from, &before);
             }
-            // After the next one.
+            // Swap the message with the next one.
             6 => {
                 let at = self.queue.len().min(1);
                 return self.queue.insert(at, (from, message));
             }
-            // A subject more in the symbols that come next: this message or a later one.
+            // Add a fake author to the next set reconciliation (symbols) message, which may be this
+            // one.
             _ => {
                 let (tag, state) = (input.wide(5), input.wide(4) as u32);
                 let symbols = |message: &Vec<u8>| message.first() == Some(&symbols::TAG_SYMBOLS);
@@ -338,7 +340,8 @@ impl Contact {
         }
     }
 
-    /// No side says that it is in sync with a core that is another one.
+    /// Records the end of one side's session. Without alterations, it may report "in sync" only if
+    /// both replicas agree.
     fn end(&mut self, side: usize, in_sync: bool) {
         assert!(self.sessions[side].is_done());
         assert_eq!(self.done[side].replace(in_sync), None, "done twice");
@@ -348,7 +351,7 @@ impl Contact {
         }
     }
 
-    /// The core of the range that both keep.
+    /// Returns one side's replicated state for the range of authors that both sides store.
     fn shared_core(&self, side: usize) -> (Option<Hash>, Vec<(AuthorId, Hash)>) {
         let [ours, theirs] = [side, 1 - side].map(|side| &self.nodes[side].replica);
         if ours.scope() == theirs.scope() {

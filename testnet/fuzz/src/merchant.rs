@@ -1,16 +1,16 @@
-//! Merchant codes of other payment systems: EMVCo codes and UPI links.
+//! Fuzz target for the merchant codes of other payment systems: EMVCo QR codes and UPI links.
 
 use hundi_qr::{is_foreign, local_name, parse, write};
 
-/// Parsing never panics, and a code that can be written parses to the same payment again.
+/// Checks that parsing never panics, and that a serialised code parses back to the same payment.
 pub(crate) fn merchant(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     check(&text);
-    // Mutation cannot keep a checksum right, so the input is also tried with one appended.
+    // Mutations break the checksum, so also try the input with a valid one appended.
     check(&seal(&text));
 }
 
-/// EMVCo payloads without their checksum, and links.
+/// Returns seed inputs: EMVCo payloads without their checksum, and UPI links.
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let seeds = [
         "00020201021226340014A000000615000101068900530202M1520459995303458540510.5055020357032.55802MY5904Shop6002KL62100101R0801N64140002ZH0104最佳运输",

@@ -1,4 +1,4 @@
-//! The ledger's decoders: what decodes has one spelling.
+//! Fuzz targets for the ledger's decoders. Every record must have exactly one encoding.
 
 use crate::world;
 use hundi_ledger::body::Plaintext;
@@ -18,7 +18,7 @@ use hundi_ledger::seal;
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::voucher::Code;
 
-/// An item that decodes encodes to the same bytes, and verifying it ends.
+/// Checks that a decoded item re-encodes to the same bytes, and that verifying it does not panic.
 pub(crate) fn item(bytes: &[u8]) {
     let world = world::world();
     let Ok(item) = Item::decode(&world.network.id(), bytes) else { return };
@@ -30,7 +30,7 @@ pub(crate) fn item(bytes: &[u8]) {
     let _ = world.trust.verify(item);
 }
 
-/// A network that decodes encodes to the same bytes.
+/// Checks that a decoded network definition re-encodes to the same bytes.
 pub(crate) fn network(bytes: &[u8]) {
     if let Ok(network) = Network::decode(bytes) {
         assert_eq!(network.encode(), bytes);
@@ -38,7 +38,8 @@ pub(crate) fn network(bytes: &[u8]) {
     }
 }
 
-/// A proof that decodes is of two headers that contradict each other either way round.
+/// Checks that a decoded double-spend proof holds two headers that contradict each other in both
+/// directions.
 pub(crate) fn proof(bytes: &[u8]) {
     let network = world::world().network.id();
     let Ok(proof) = Proof::decode(&network, bytes) else { return };
@@ -48,8 +49,8 @@ pub(crate) fn proof(bytes: &[u8]) {
     let _ = proof.verify();
 }
 
-/// An entry that decodes has one spelling; whatever its body is, opening it ends, and only with the
-/// commitment kept.
+/// Checks that a decoded entry re-encodes to the same bytes, and that decrypting any body does not
+/// panic. A body that the payee decrypts must give the same result with its content key.
 pub(crate) fn entry(bytes: &[u8]) {
     let world = world::world();
     let network = world.network.id();
@@ -67,7 +68,8 @@ pub(crate) fn entry(bytes: &[u8]) {
     }
 }
 
-/// The first byte chooses the kind; a plaintext that decodes has one spelling.
+/// Checks that a decoded plaintext re-encodes to the same bytes. The first byte selects the entry
+/// kind.
 pub(crate) fn plaintext(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     if let Ok(plaintext) = Plaintext::decode(Kind(*kind), bytes) {
@@ -78,7 +80,8 @@ pub(crate) fn plaintext(bytes: &[u8]) {
     }
 }
 
-/// A receipt opens for the payer and the bank alike, or for neither.
+/// Checks that a receipt that the bank can decrypt gives the same statement with the entry's
+/// content key, which the payer holds.
 pub(crate) fn receipt(bytes: &[u8]) {
     let world = world::world();
     let network = world.network.id();
@@ -92,7 +95,8 @@ pub(crate) fn receipt(bytes: &[u8]) {
     }
 }
 
-/// A clearing that decodes has one spelling, and verifying it ends.
+/// Checks that a decoded interbank clearing record re-encodes to the same bytes, and that verifying
+/// it does not panic.
 pub(crate) fn clearing(bytes: &[u8]) {
     let trust = &world::world().trust;
     let Ok(clearing) = Signed::<Clearing>::decode(&trust.network().id(), bytes) else { return };
@@ -101,7 +105,7 @@ pub(crate) fn clearing(bytes: &[u8]) {
     let _ = trust.verify_record(clearing, &mut Verifier::default());
 }
 
-/// An offer that decodes has one spelling, and its items decode or do not.
+/// Checks that a decoded payment offer re-encodes to the same bytes, and fuzzes the items in it.
 pub(crate) fn offer(bytes: &[u8]) {
     let world = world::world();
     let network = world.network.id();
@@ -119,7 +123,7 @@ pub(crate) fn offer(bytes: &[u8]) {
     }
 }
 
-/// A request that parses prints to text that parses to the same request.
+/// Checks that a parsed payment request survives a round trip through its URI.
 pub(crate) fn request(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let Ok(request) = PaymentRequest::parse(text) else { return };
@@ -127,12 +131,13 @@ pub(crate) fn request(bytes: &[u8]) {
     assert!(again.is_ok_and(|again| again == request));
 }
 
-/// A voucher's code that is read prints to text that reads the same, and verifying it ends.
+/// Checks that a parsed voucher code survives a round trip through its text, and fails
+/// verification.
 pub(crate) fn voucher(bytes: &[u8]) {
     let world = world::world();
     let network = world.network.id();
     let Ok(code) = Code::read(&network, &String::from_utf8_lossy(bytes)) else { return };
     assert_eq!(Code::read(&network, &code.text()).as_ref(), Ok(&code));
-    // The bank of this world has signed none.
+    // The fixture's bank has signed no vouchers.
     assert!(code.verify(&world.trust, world.payer.bank).is_err());
 }

@@ -1,6 +1,6 @@
-//! Three replicas driven by arbitrary actions: whatever arrives where and in which order, once all
-//! have been offered the same items they are equal, and what each asks its store to hold decodes
-//! and stands under its own key.
+//! Fuzz target that delivers items to three replicas in arbitrary order. Once all have received the
+//! same items they must be equal, and every stored item must decode and be stored under its own
+//! key.
 
 use crate::world::{self, World};
 use hundi_ledger::id::AuthorId;
@@ -10,10 +10,10 @@ use hundi_ledger::trust::VerifiedItem;
 use std::collections::BTreeMap;
 
 const REPLICAS: usize = 3;
-/// Actions of one input that are looked at.
+/// Maximum number of actions taken from one input.
 const ACTIONS_MAX: usize = 96;
 
-/// A store in memory.
+/// An in-memory item store.
 #[derive(Clone, Default)]
 pub(crate) struct Memory(pub(crate) BTreeMap<Key, Vec<u8>>);
 
@@ -27,7 +27,7 @@ impl Shelf for Memory {
     }
 }
 
-/// A replica and what it asked to be stored.
+/// A replica and its item store.
 #[derive(Clone)]
 pub(crate) struct Node {
     pub(crate) replica: Replica,
@@ -39,8 +39,8 @@ impl Node {
         Self { replica: Replica::new(world.network.clone()), shelf: Memory::default() }
     }
 
-    /// Offers item number `at` of `pool`, as a node would: not before its certificate is held.
-    /// Returns what the replica wants stored.
+    /// Applies an item to the replica, and returns the items that it stores as a result. Like a
+    /// real node, it ignores an item whose signing certificate it lacks.
     pub(crate) fn offer(
         &mut self,
         item: &VerifiedItem,
@@ -69,8 +69,8 @@ impl Node {
     }
 }
 
-/// Each byte is an action: the low two bits choose the replica (3: all), the others add to a
-/// running choice of the item.
+/// Runs each input byte as an action. The low two bits select the replica (3 means all), and the
+/// others advance the index of the item to deliver.
 pub(crate) fn replica(bytes: &[u8]) {
     let world = world::world();
     let network = world.network.id();
@@ -90,7 +90,7 @@ pub(crate) fn replica(bytes: &[u8]) {
             }
         }
     }
-    // Then everybody is offered everything until nothing changes.
+    // Deliver every item to every replica until nothing changes.
     for round in 0.. {
         assert!(round < 12, "no fixed point");
         let before: Vec<_> = nodes.iter().map(|node| node.replica.digest()).collect();
@@ -127,7 +127,7 @@ pub(crate) fn replica(bytes: &[u8]) {
     }
 }
 
-/// Takes up an item that a replica made: a proof.
+/// Adds an item that a replica created itself, such as a double-spend proof, to the pool.
 fn remember(
     pool: &mut BTreeMap<Vec<u8>, VerifiedItem>,
     bytes: Vec<u8>,

@@ -1,4 +1,4 @@
-//! Well-formed inputs of every target, from which a fuzzer starts. The example `seeds` writes them.
+//! Well-formed seed inputs for every fuzz target. The `seeds` example writes them to the corpus.
 
 mod session;
 
@@ -22,7 +22,7 @@ use hundi_transports::ble::hint::Session;
 use hundi_transports::ble::info::Info;
 use hundi_transports::{container, frame, signal};
 
-/// Inputs by target.
+/// Returns each target's name with its seed inputs.
 pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
     let world = world::world();
     let mut items = Vec::new();
@@ -114,7 +114,7 @@ fn clearing() -> Vec<u8> {
     [&encode(&clearing)[..], &[0; 64]].concat()
 }
 
-/// Codes of all kinds, signed by a customer instead of the bank.
+/// Returns voucher codes of every kind, signed with the voucher's own key instead of the bank's.
 fn vouchers() -> Vec<Vec<u8>> {
     let (network, payee) = (world::world().network.id(), world::world().payer);
     let (key, number) = (key_of(&[1; 16]), Number { sheet: 1, place: 2 });
@@ -214,7 +214,8 @@ fn openings() -> Vec<Vec<u8>> {
     parsed.map(|listening| opening::encode(&OpeningMessage { nonce: [8; 32], listening })).into()
 }
 
-/// What is on the air and in a QR code, and the beginnings of links.
+/// Returns Bluetooth seed inputs: advertisements, QR code hints, and the first fragments of a
+/// connection.
 fn airs() -> Vec<Vec<u8>> {
     let beacon = Beacon { fingerprint: [7; 6], id: [8; 4] };
     let begin = |pattern, length: u8| {

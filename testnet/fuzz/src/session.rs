@@ -1,5 +1,5 @@
-//! Sync sessions: one against a peer that says anything, or two whole ones over a link that does
-//! what the input says (`meeting`).
+//! Fuzz target for sync sessions. It either feeds arbitrary messages to one session, or runs two
+//! sessions over a link that alters messages (`session_pair`).
 
 use crate::meeting::{Reached, meeting, reached};
 use crate::replica::Node;
@@ -8,20 +8,20 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sync::{Config, Out, Session, TURNS_MAX};
 use std::collections::BTreeSet;
 
-/// Messages of one input that are looked at.
+/// Maximum number of messages taken from one input.
 const MESSAGES_MAX: usize = 128;
 
-/// In the first byte of an input: two replicas meet.
+/// Flag in the input's first byte that selects the two-replica mode.
 pub(crate) const MEETING: u8 = 0x40;
-/// Bytes that a session may hold.
+/// Maximum memory use of a sync session.
 const MEMORY_BYTES_MAX: usize = 1 << 20;
 
-/// The first byte says which of the two.
+/// Runs the mode that the input's first byte selects.
 pub(crate) fn session(bytes: &[u8]) {
     drive(bytes);
 }
 
-/// As [`session`], and tells which messages were taken.
+/// Like [`session`], but returns the counts of accepted messages.
 pub(crate) fn drive(bytes: &[u8]) -> Reached {
     match bytes.first() {
         Some(first) if first & MEETING != 0 => meeting(bytes),
@@ -29,8 +29,8 @@ pub(crate) fn drive(bytes: &[u8]) -> Reached {
     }
 }
 
-/// The first byte says who opens; then messages, each behind a u16 length. A session sends only what
-/// is held, holds little, and ends.
+/// Feeds arbitrary messages to one session. The first byte configures it, and each message has a
+/// `u16` length prefix. The session must send only stored items, use bounded memory, and terminate.
 fn against_anything(bytes: &[u8]) -> Reached {
     let world = world::world();
     let mut taken = Reached::new();

@@ -1,14 +1,14 @@
-//! The reader of a store's segment files, against damage that somebody chose.
+//! Fuzz target that opens a store whose segment files have arbitrary corruption.
 
 use hundi_node::store::{Barrier, Store, StoreOptions, Write};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// Subject and key.
+/// A stored value's subject and key.
 type Place = (Vec<u8>, Vec<u8>);
 
-/// A sound store's files, and every value that it ever held by place.
+/// The files of an undamaged store, and every value ever written to each address.
 struct Sound {
     files: Vec<(PathBuf, Vec<u8>)>,
     values: BTreeMap<Place, BTreeSet<Vec<u8>>>,
@@ -49,7 +49,7 @@ fn make() -> Result<Sound, Box<dyn std::error::Error>> {
     Ok(Sound { files, values })
 }
 
-/// The segment files under `directory`, by their path from `root`.
+/// Collects the segment files under `directory`, with paths relative to `root`.
 fn collect(
     root: &Path,
     directory: &Path,
@@ -67,9 +67,12 @@ fn collect(
     Ok(())
 }
 
-/// The first byte: bit 0 salvage. Then edits of 4 bytes: which file, offset (u16, scaled), what to
-/// write; 255 as the file cuts there. The index is missing, so that every byte is read. Whatever
-/// opens shows only values that were written under that key.
+/// Corrupts a store and opens it. If it opens, each key may return only a value that was written to
+/// it.
+///
+/// Bit 0 of the first byte enables salvage mode. Each further 4 bytes are an edit: a file, a `u16`
+/// offset and an XOR mask. File 255 truncates at the offset instead. The index is omitted, so that
+/// every byte is read.
 pub(crate) fn store(bytes: &[u8]) {
     let Some((first, edits)) = bytes.split_first() else { return };
     let sound = sound();
@@ -104,7 +107,8 @@ pub(crate) fn store(bytes: &[u8]) {
     }
 }
 
-/// Untouched, cut, and one byte changed; both ways of opening.
+/// Returns seed inputs for intact, truncated and corrupted stores, each with and without salvage
+/// mode.
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let edits: [&[u8]; 4] = [&[], &[255, 0, 2, 0], &[0, 90, 0, 1], &[0, 90, 1, 0x80, 1, 9, 0, 4]];
     let both = edits.iter().flat_map(|edits| [0, 1].map(|mode| [&[mode], *edits].concat()));

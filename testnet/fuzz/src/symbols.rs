@@ -1,15 +1,16 @@
-//! Symbols as `docs/protocol/protocol.md` has them: enough to add a subject of a chosen tag to what a peer
-//! says, so that the other side decodes a tag that no hash would have drawn.
+//! A minimal encoder for the set reconciliation symbols in `docs/protocol/protocol.md`. It adds an
+//! author with a chosen tag to a message, so that the receiver decodes tags that hashing would
+//! practically never produce.
 
-/// The prime of the sums.
+/// The prime modulus of a symbol's sums.
 const P: u64 = (1 << 40) - 87;
-/// Bytes of one symbol.
+/// Size of one encoded symbol.
 const SYMBOL_BYTES: usize = 12;
-/// The tag of symbols.
+/// Message tag of a *symbols* message.
 pub(crate) const TAG_SYMBOLS: u8 = 6;
 
-/// Author tags whose first, second or third draw is the highest (u = 2³², a step of one) or the
-/// lowest (u = 1, the longest step). A mutation meets one once in 2³² tries.
+/// Author tags whose first, second or third pseudorandom draw is the maximum (u = 2³², a step of
+/// one) or the minimum (u = 1, the longest step). A random mutation finds one in about 2³² tries.
 pub(crate) const EXTREME_TAGS: [u64; 12] = [
     976_943_391_137,
     700_170_713_478,
@@ -31,12 +32,12 @@ fn mix(x: u64) -> u64 {
     x ^ x >> 31
 }
 
-/// The draw number k = 1, 2, … of an author tag, between 1 and 2³².
+/// Returns pseudorandom draw `k` (from 1) for an author tag, between 1 and 2³².
 fn draw(tag: u64, k: u64) -> u64 {
     (mix(tag.wrapping_add(k.wrapping_mul(0x9e37_79b9_7f4a_7c15))) >> 32) + 1
 }
 
-/// The symbols below `end` that an author tag maps to.
+/// Returns the indices below `end` of the symbols that an author tag maps to.
 fn places(tag: u64, end: u64) -> Vec<u64> {
     let (mut places, mut n) = (Vec::new(), 0u64);
     for k in 1.. {
@@ -52,8 +53,8 @@ fn places(tag: u64, end: u64) -> Vec<u64> {
     places
 }
 
-/// Adds a subject to the symbols of a message, whatever they stand for. What is not a message of
-/// symbols stays as it is.
+/// Adds an author with the given tag and state to a *symbols* message. Other messages are left
+/// unchanged.
 pub(crate) fn add_subject(message: &mut [u8], tag: u64, state: u32) {
     let [TAG_SYMBOLS, bits, ..] = *message else { return };
     let prefix = if bits == 0xff { 0 } else { usize::from(bits.div_ceil(8)) };
@@ -78,7 +79,7 @@ fn product(tag: u64, state: u32) -> u64 {
     (u128::from(tag) * u128::from(state) % u128::from(P)) as u64
 }
 
-/// Adds modulo P to a number of five bytes.
+/// Adds `more`, modulo `P`, to a five-byte little-endian number.
 fn add(bytes: &mut [u8], more: u64) {
     let mut wide = [0; 8];
     wide[..5].copy_from_slice(bytes);

@@ -1,4 +1,5 @@
-//! A small network with every kind of item, and more branches than are honest. Made once.
+//! Fixture shared by the fuzz targets: a small network with every kind of item, including
+//! contradicting log entries. It is built once.
 
 use crate::replica::Node;
 use hundi_ledger::body::{Payment, Plaintext};
@@ -21,14 +22,15 @@ use hundi_ledger::trust::{Trust, VerifiedItem};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-/// The network, its trust, and every item that the replica target may choose.
+/// The fixture's network, trusted certificates, and pool of items that targets choose from.
 pub(crate) struct World {
     pub(crate) network: Network,
     pub(crate) trust: Trust,
     pub(crate) pool: Vec<(Vec<u8>, VerifiedItem)>,
-    /// The items of [`CROWD`] authors who are nobody in particular, by author.
+    /// The items of [`CROWD`] filler authors, grouped by author.
     pub(crate) crowd: Vec<Vec<(Vec<u8>, VerifiedItem)>>,
-    /// What verifies once its certificate is held, by its bytes.
+    /// Cached verification results, by encoded item. Each is valid only for a node that holds the
+    /// item's certificate.
     pub(crate) verified: BTreeMap<Vec<u8>, VerifiedItem>,
     pub(crate) payer: AuthorId,
     pub(crate) bank_and_payer: Shared,
@@ -38,23 +40,23 @@ pub(crate) struct World {
 
 const ROOT: u8 = 1;
 const ONLINE: u8 = 2;
-/// Seeds of the two authors.
+/// Key seeds of the two main authors.
 pub(crate) const PAYER: u8 = 10;
 pub(crate) const PAYEE: u8 = 11;
-/// How many more there are: enough for sessions to cut their streams into ranges.
+/// Number of filler authors: enough for a sync session to split its symbol stream into ranges.
 pub(crate) const CROWD: u8 = 96;
-/// The seed of the first of them.
+/// Key seed of the first filler author.
 const CROWD_FIRST: u8 = 0x20;
 
-/// The world, the same in every process.
+/// Returns the fixture, which is identical in every process.
 pub(crate) fn world() -> &'static World {
     static WORLD: OnceLock<World> = OnceLock::new();
     WORLD.get_or_init(|| build().unwrap_or_else(|| panic!("the world keeps the rules")))
 }
 
-/// A node that holds one proven author and one that is not, for sessions.
+/// Returns a node for sync targets, which holds one proven double spender and one honest author.
 pub(crate) fn full_node() -> &'static Node {
-    // One per thread, for good: a replica is not shared between threads.
+    // Leak one node per thread, because a replica cannot be shared between threads.
     thread_local! {
         static NODE: &'static Node = Box::leak(Box::new(fill_node()));
     }
@@ -64,7 +66,7 @@ pub(crate) fn full_node() -> &'static Node {
 fn fill_node() -> Node {
     let mut node = Node::new(world());
     for (bytes, item) in &world().pool {
-        // Not what makes the rest lapse or lose its effect.
+        // Skip the bulletins and certificates that would expire or revoke other items.
         let ends = match item {
             VerifiedItem::Bulletin(record) => record.time > 1_000,
             VerifiedItem::Certificate(record) => record.number > 1,
@@ -77,7 +79,7 @@ fn fill_node() -> Node {
     node
 }
 
-/// Whether the certificate that an item names is held, so that a node would verify it.
+/// Whether the certificate that an item refers to is known, so that a node could verify the item.
 pub(crate) fn certificate_held(trust: &Trust, item: &Item) -> bool {
     let named = match item {
         Item::Grant(record) => (record.bank(), record.certificate),
@@ -109,7 +111,7 @@ fn shared(one: u8, other: u8) -> Option<Shared> {
     secret(one).agree(&secret(other).public()).ok()
 }
 
-/// Collects items and signs them.
+/// Signs and collects the fixture's items.
 struct Maker {
     network: NetworkId,
     items: Vec<Item>,
@@ -277,7 +279,7 @@ fn build() -> Option<World> {
     })
 }
 
-/// Two logs, one of them with branches of every form; their checkpoints at the honest heads.
+/// Adds two authors' logs and checkpoints, and contradicting entries of every form for the payer.
 fn money(maker: &mut Maker) -> Option<()> {
     let pay = Kind::PAYMENT;
     let none = Hash([0; 32]);
@@ -293,7 +295,7 @@ fn money(maker: &mut Maker) -> Option<()> {
         maker.checkpoint(who, 2, Some((1, one)))?;
         maker.checkpoint(who, 3, Some((3, three)))?;
     }
-    // The payer's other stories.
+    // Entries that contradict the payer's log.
     maker.entry(header(PAYER, pay, 2, elsewhere, 1, (10, 30)), vec![6])?;
     maker.entry(header(PAYER, pay, 3, elsewhere, 1, (20, 40)), vec![7])?;
     maker.entry(header(PAYER, pay, 5, elsewhere, 1, (50, 60)), vec![8])?;
@@ -302,7 +304,7 @@ fn money(maker: &mut Maker) -> Option<()> {
     maker.checkpoint(PAYER, 3, Some((2, elsewhere)))
 }
 
-/// An author that is enrolled; every second one has signed an entry.
+/// Adds an enrolled filler author. Every second one also has a log entry.
 fn somebody(maker: &mut Maker, who: u8) -> Option<()> {
     maker.grant(who, 0, 1, 90_000)?;
     if who.is_multiple_of(2) {
@@ -327,7 +329,7 @@ fn sealed(maker: &Maker, who: u8) -> Option<Vec<u8>> {
     Some(seal::seal(&maker.network, &head, &key, Some(&payee), &plaintext))
 }
 
-/// Freezes, and bulletins at whose times grants lapse one after the other.
+/// Adds freezes, and bulletins whose times make the grants expire one after another.
 fn bank_words(maker: &mut Maker) -> Option<()> {
     let mut freezes = Vec::new();
     for (who, epoch) in [(PAYER, 2), (PAYER, 3), (PAYEE, 4)] {

@@ -1,29 +1,29 @@
-//! The book that both gateways share: all that is durable. It changes by steps only, and a unit of
-//! work is a list of steps that is written whole.
+//! The model's journal (book): the durable state that both gateways share. It changes only through
+//! steps, and a unit of work is a list of steps written atomically.
 
 use crate::cast::{Author, Entry, Payee};
 
-/// An account in an author's currency.
+/// An account in one payer's currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Account {
-    /// Where money comes from.
+    /// The bank's external account, from which all money enters.
     Nostro,
     /// The payer's online balance.
     Payer,
-    /// What is set aside for the grant.
+    /// The money that backs the payer's spending grant.
     Reserve,
-    /// What is set aside for another grant of the author, under which nothing is signed.
+    /// The money that backs a second, unused grant of the payer.
     Spare,
-    /// The bank's claim on the payer for what it paid beyond the reserve.
+    /// The payer's debt to the bank for payments beyond the reserve.
     Receivable,
     /// A payee's online balance.
     Credited(Payee),
-    /// What a payee was paid until the review closes.
+    /// A payee's provisional credit, until the double-spend review closes.
     Pending(Payee),
 }
 
 impl Account {
-    /// All.
+    /// All accounts.
     pub const ALL: [Self; 9] = [
         Self::Nostro,
         Self::Payer,
@@ -48,82 +48,82 @@ impl Account {
         }
     }
 
-    /// Whether it holds somebody's money and may not be overdrawn.
+    /// Whether the account holds customer money, and so may not be overdrawn.
     pub fn holds_money(self) -> bool {
         !matches!(self, Self::Nostro | Self::Receivable)
     }
 }
 
-/// What the book says about an entry.
+/// The status of an entry in the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Standing {
-    /// Nothing.
+    /// Not received.
     Absent,
-    /// Paid for good.
+    /// Paid, finally.
     Settled,
-    /// In a contradiction and not paid so far.
+    /// Part of a double spend, and not paid yet.
     Contested,
-    /// In a contradiction and paid until the review closes.
+    /// Part of a double spend, and paid provisionally until the review closes.
     Provisional {
-        /// What of it came from the spare reserve.
+        /// Amount paid from the reserve of the unused grant.
         from_spare: i8,
-        /// What of it came from the guarantee.
+        /// Amount paid from the bank's guarantee.
         from_guarantee: i8,
     },
-    /// Rejected: nothing left to pay it from.
+    /// Rejected for lack of funds.
     Uncovered,
-    /// Rejected: it came when claims were over.
+    /// Rejected because it arrived after the claim deadline.
     Late,
 }
 
 impl Standing {
-    /// Whether nothing will change it any more.
+    /// Whether the status can no longer change.
     pub fn is_final(self) -> bool {
         matches!(self, Self::Settled | Self::Uncovered | Self::Late)
     }
 }
 
-/// The review of an author's contradiction.
+/// The state of the bank's review of a double spender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Case {
-    /// No contradiction is known.
+    /// No double spend has been detected.
     None,
-    /// It goes on.
+    /// The review is in progress.
     Open,
-    /// It is over.
+    /// The review has finished.
     Closed,
 }
 
-/// One change of the book.
+/// One change to the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Step {
-    /// One side of a transaction, for an entry or for none.
+    /// One posting of a transaction.
     Post {
-        /// The currency.
+        /// The payer whose currency is used.
         currency: Author,
-        /// The account.
+        /// The account that changes.
         account: Account,
-        /// What it gains, or below zero what it gives.
+        /// The change in balance: positive for a credit, negative for a debit.
         amount: i8,
-        /// The entry that it pays.
+        /// The entry that the posting pays, if any.
         entry: Option<Entry>,
     },
-    /// An entry has this standing from now on.
+    /// Sets an entry's status.
     Stand(Entry, Standing),
-    /// An author contradicted itself: its case is open. What came in time lowers the place where
-    /// its contradiction starts.
+    /// Records a double spend and opens the review. If the entry arrived in time, the value lowers
+    /// the running total at which the conflict starts.
     Contradicted(Author, Option<i8>),
-    /// Claim-until has passed for an author's grants.
+    /// Records that the claim deadline of a payer's grants has passed.
     ClaimsEnded(Author),
-    /// The review is over.
+    /// Closes the payer's double-spend review.
     CaseClosed(Author),
 }
 
-/// All that is durable.
+/// The durable journal state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Book {
     standing: [Standing; Entry::ALL.len()],
-    /// What each entry has moved to its payee, counted from what was posted alone.
+    /// Amount that each entry has paid its payee, derived only from postings.
     moved: [i8; Entry::ALL.len()],
     balances: [[i8; Account::ALL.len()]; Author::ALL.len()],
     lowest: [Option<i8>; Author::ALL.len()],
@@ -134,7 +134,7 @@ pub struct Book {
 }
 
 impl Book {
-    /// Both grants are funded, and nothing has been claimed.
+    /// Returns the initial state: all grants are funded, and no entry has arrived.
     pub fn funded() -> Self {
         let mut book = Self {
             standing: [Standing::Absent; Entry::ALL.len()],
@@ -157,7 +157,7 @@ impl Book {
         book
     }
 
-    /// Writes one step.
+    /// Applies one step.
     pub fn apply(&mut self, step: Step) {
         match step {
             Step::Post { currency, account, amount, entry } => {
@@ -188,47 +188,49 @@ impl Book {
         }
     }
 
-    /// What it says about an entry.
+    /// Returns an entry's status.
     pub fn standing(&self, entry: Entry) -> Standing {
         self.standing[entry as usize]
     }
 
-    /// What an entry has moved to its payee.
+    /// Returns the amount that an entry has paid its payee.
     pub fn moved(&self, entry: Entry) -> i8 {
         self.moved[entry as usize]
     }
 
-    /// What an account holds in an author's currency.
+    /// Returns an account's balance in a payer's currency.
     pub fn balance(&self, currency: Author, account: Account) -> i8 {
         self.balances[currency as usize][account.index()]
     }
 
-    /// The lowest start among an author's contradicting entries that came in time.
+    /// Returns the lowest running total at which a payer's contradicting entries start, among those
+    /// that arrived in time.
     pub fn lowest(&self, author: Author) -> Option<i8> {
         self.lowest[author as usize]
     }
 
-    /// Whether claim-until has passed for an author's grants.
+    /// Whether the claim deadline of a payer's grants has passed.
     pub fn claims_ended(&self, author: Author) -> bool {
         self.claims_ended[author as usize]
     }
 
-    /// The review of an author's contradiction.
+    /// Returns the state of a payer's double-spend review.
     pub fn case(&self, author: Author) -> Case {
         self.case[author as usize]
     }
 
-    /// Whether an author's contradiction was found when its claims were over by the clock.
+    /// Whether a payer's double spend was first detected after the claim deadline, by the gateway's
+    /// clock.
     pub fn found_late(&self, author: Author) -> bool {
         self.found_late[author as usize]
     }
 
-    /// Whether an outcome that was final has been replaced by another one.
+    /// Whether any final status has been changed, which must never happen.
     pub fn overturned(&self) -> bool {
         self.overturned
     }
 
-    /// The entries of an author that stand so.
+    /// Returns the payer's entries whose status satisfies the predicate `so`.
     pub fn standing_so(&self, author: Author, so: fn(Standing) -> bool) -> Vec<Entry> {
         author.entries().filter(|entry| so(self.standing(*entry))).collect()
     }

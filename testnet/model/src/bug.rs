@@ -1,35 +1,35 @@
-//! Ways to break the bank, one at a time: each makes a property fail, which shows that the
-//! property says something.
+//! Deliberate bugs in the model bank. Each violates a property, which shows that the property is
+//! not vacuous.
 
-/// What is wrong with the bank.
+/// A deliberate bug in the model bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Bug {
-    /// What was decided from a book that has moved on since is written all the same.
+    /// A decision is written even if the journal changed after it was read.
     WritesWhatWasOvertaken,
-    /// A gateway holds an entry against those only that it took itself.
+    /// A gateway checks an entry for conflicts only with the entries that it received itself.
     KeepsConflictsToItself,
-    /// An entry that is submitted again is decided again.
+    /// A resubmitted entry is decided again.
     ForgetsVerdicts,
-    /// A contested entry is paid from the guarantee at once.
+    /// A contested entry is paid from the guarantee before the claim deadline.
     DrawsBeforeClaimsEnd,
-    /// Each payment may take the whole guarantee, whatever was paid from it.
+    /// Each payment may use the whole guarantee, regardless of earlier draws.
     GuaranteesEachPayment,
-    /// Nothing is set aside for what was promised below the contradiction.
+    /// No funds are set aside for the payments that precede a double spend.
     SetsNothingAside,
-    /// A crash may leave half of a unit of work in the book.
+    /// A crash may leave half of a unit of work in the journal.
     TearsUnits,
-    /// An answer leaves before its unit of work is durable.
+    /// A response is sent before its unit of work is durable.
     AnswersFirst,
-    /// What is left of the reserves returns before the review closes.
+    /// The remaining reserves are released before the double-spend review closes.
     ReleasesUnderReview,
-    /// A review closes without those who wait for it.
+    /// A review closes without deciding the entries that are still contested.
     LeavesWhoWaits,
-    /// A gateway goes by its own clock even when the book says that claims are over.
+    /// A gateway trusts its own clock even if the journal says that the claim deadline has passed.
     TrustsItsOwnClock,
 }
 
 impl Bug {
-    /// All.
+    /// All bugs.
     pub const ALL: [Self; 11] = [
         Self::WritesWhatWasOvertaken,
         Self::KeepsConflictsToItself,

@@ -1,23 +1,24 @@
-//! Who is there, what was signed and what was granted: as little as shows every clause of the rule.
+//! The model's payers, payees, grants and payments: the smallest set that exercises every clause of
+//! the settlement rule.
 //!
-//! The honest author signs one payment. The equivocator signs one that both of its branches
-//! follow, and then a branch to each payee: one payment of all that is left, or two smaller ones.
-//! Whichever branch comes first leaves too little for the other.
+//! The honest payer signs one payment. The double spender (equivocator) signs one payment and then
+//! two conflicting branches, one per payee: a single payment of its whole remaining limit, or two
+//! smaller ones. Whichever branch arrives first leaves too little for the other.
 
-/// An author of the bank. Each has a currency of its own, so that it names a currency as well.
+/// A payer. Each uses its own currency, so this type also identifies a currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Author {
-    /// Contradicts itself never.
+    /// Never signs conflicting entries.
     Honest,
-    /// Signs two entries with one sequence number.
+    /// Double-spends, by signing two entries with one sequence number.
     Equivocator,
 }
 
 impl Author {
-    /// Both.
+    /// Both payers.
     pub const ALL: [Self; 2] = [Self::Honest, Self::Equivocator];
 
-    /// What its grant promises at most: what was set aside for it.
+    /// Returns the limit of the payer's spending grant, which its reserve backs in full.
     pub fn limit(self) -> i8 {
         match self {
             Self::Honest => 2,
@@ -25,7 +26,7 @@ impl Author {
         }
     }
 
-    /// What another grant of it promises at most, under which it signs nothing.
+    /// Returns the limit of the payer's second grant, which it never uses.
     pub fn spare(self) -> i8 {
         match self {
             Self::Honest => 0,
@@ -33,8 +34,9 @@ impl Author {
         }
     }
 
-    /// What the bank pays beyond that in a contradiction. The limits, one branch and the guarantee
-    /// are such that their bound is met exactly, and that the order drawn decides who is paid.
+    /// Returns the amount that the bank pays beyond the reserves after a double spend. The numbers
+    /// are chosen so that the solvency bound is reached exactly, and the random payout order
+    /// decides who is paid.
     pub fn guarantee(self) -> i8 {
         match self {
             Self::Honest => 0,
@@ -42,63 +44,63 @@ impl Author {
         }
     }
 
-    /// The most that its grants may pay together.
+    /// Returns the maximum that the payer's grants may pay in total.
     pub fn most(self) -> i8 {
         self.limit() + self.spare() + self.guarantee()
     }
 
-    /// What it signed.
+    /// Iterates over the entries that the payer signed.
     pub fn entries(self) -> impl Iterator<Item = Entry> + Clone {
         Entry::ALL.into_iter().filter(move |entry| entry.author() == self)
     }
 }
 
-/// Who is paid.
+/// The recipient of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Payee {
-    /// One.
+    /// The first payee.
     First,
-    /// The other.
+    /// The second payee.
     Second,
 }
 
-/// A payment that was signed.
+/// A signed payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Entry {
-    /// The honest author's.
+    /// The honest payer's only payment.
     Honest,
-    /// The equivocator's first, which lies below its contradiction.
+    /// The double spender's first payment, which precedes both branches.
     Below,
-    /// One branch: all that is left, to the first payee.
+    /// The first branch: the whole remaining limit, to the first payee.
     Whole,
-    /// The other branch: less, to the second payee.
+    /// The second branch: part of the remaining limit, to the second payee.
     Part,
-    /// What follows in the other branch, to the same payee.
+    /// The second branch's next payment, to the same payee.
     Rest,
 }
 
-/// What an entry says.
+/// The contents of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
-    /// Who signed it.
+    /// The payer.
     pub author: Author,
-    /// Its place in the log.
+    /// The entry's sequence number in the payer's log.
     pub sequence: u8,
-    /// The entry before it.
+    /// The preceding entry in the log.
     pub previous: Option<Entry>,
-    /// Where its interval of the grant starts.
+    /// The payer's running total before this payment.
     pub start: i8,
-    /// What it promises.
+    /// The payment amount.
     pub amount: i8,
-    /// To whom.
+    /// The recipient.
     pub payee: Payee,
 }
 
 impl Entry {
-    /// All, by author and place.
+    /// All entries, ordered by payer and sequence number.
     pub const ALL: [Self; 5] = [Self::Honest, Self::Below, Self::Whole, Self::Part, Self::Rest];
 
-    /// What it says.
+    /// Returns the entry's contents.
     pub fn terms(self) -> Terms {
         use Author::{Equivocator, Honest};
         use Payee::{First, Second};
@@ -112,29 +114,29 @@ impl Entry {
         Terms { author, sequence, previous, start, amount, payee }
     }
 
-    /// Who signed it.
+    /// Returns the payer.
     pub fn author(self) -> Author {
         self.terms().author
     }
 
-    /// What it promises.
+    /// Returns the payment amount.
     pub fn amount(self) -> i8 {
         self.terms().amount
     }
 
-    /// Where its interval ends: its `spent_total`.
+    /// Returns the payer's running total after this payment (`spent_total`).
     pub fn total(self) -> i8 {
         self.terms().start + self.terms().amount
     }
 
-    /// Whether an honest payee of it is owed its money by the bank, whatever else was signed: its
-    /// author contradicted itself nowhere, or only above it.
+    /// Whether the bank must pay this entry regardless of others, because its payer is honest or it
+    /// precedes the double spend.
     pub fn is_owed(self) -> bool {
         matches!(self, Self::Honest | Self::Below)
     }
 
-    /// Whether this and `other` cannot both be honest (`docs/protocol/protocol.md`, contradictions, as far
-    /// as payments under one grant go).
+    /// Whether an honest payer could not have signed both entries. Implements the contradiction
+    /// rules of `docs/protocol/protocol.md` for payments under one grant.
     pub fn contradicts(self, other: Self) -> bool {
         if self == other || self.author() != other.author() {
             return false;

@@ -1,46 +1,47 @@
-//! Held shares: two people pay one bill, in two attempts at most, and two gateways pass it on or return it.
+//! Model of a shared bill in escrow. Two people pay their shares, in at most two attempts, and two
+//! gateways either pay out the total or return the shares.
 //!
-//! This is journal format 1, whose states are the starting points of [`format2`].
+//! It models journal format 1, whose states are the starting points of [`format2`].
 //!
-//! A share may land at any time after its attempt began, also after a refusal and after the date. A gateway reads the books, then the
-//! terms, then asks for one transfer after another; it may crash anywhere, and its clock may be ahead of the books. Terms may be lost:
-//! then nothing moves.
-//! The books take no reference twice, and overdraw no account.
+//! A share may arrive at any time after its attempt began, even after a refusal or the deadline. A
+//! gateway reads the journal, then the bill's terms, then requests transfers one by one. It may
+//! crash at any point, and its clock may be ahead of the journal. If the terms are lost, no money
+//! moves. The journal rejects duplicate references and overdrafts.
 
 pub mod format2;
 
 use stateright::{Model, Property};
 
-/// The law that a bill is paid once at most.
+/// Property: a bill is paid at most once.
 pub const ONCE: &str = "a bill is paid once";
-/// The law that the payee has money exactly when all payers lack theirs.
+/// Property: the payee is paid only if all shares arrived in time, and none is then returned.
 pub const WHOLE: &str = "the sum is passed on only with all shares, and none of them returns";
-/// The law that a refusal which was answered stands.
+/// Property: once a refusal has been confirmed, that attempt never pays out.
 pub const STANDS: &str = "who has heard that all returns is not overtaken";
-/// The law that nothing stays in a pot that has terms.
+/// Property: after the deadline, one gateway pass empties any escrow account whose terms are known.
 pub const EMPTIED: &str = "after the date one look empties a pot";
-/// The law that missing information moves no money.
+/// Property: no money moves while the terms are lost.
 pub const FROZEN: &str = "lost terms move nothing";
 
-/// What may be wrong with the rule.
+/// A deliberate bug in the escrow rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// All held money lies on one account, which always has enough.
+    /// All escrowed money shares one account, so an overdraft never blocks a transfer.
     OnePotForAll,
-    /// Each attempt passes its sum on under a reference of its own.
+    /// Each attempt pays out under its own idempotency reference.
     SumOfAttempt,
-    /// A gateway reads the terms before the books.
+    /// A gateway reads the bill's terms before the journal.
     TermsFirst,
-    /// Money waits for a refusal, also after the date.
+    /// Shares stay in escrow until somebody refuses, even after the deadline.
     NeverExpires,
-    /// Money whose terms are lost returns.
+    /// Shares are returned when the bill's terms are lost.
     ReturnsWithoutTerms,
 }
 
-/// The model.
+/// The escrow model for journal format 1.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Holds {
-    /// What is wrong with it, if anything.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -73,11 +74,11 @@ struct Attempt {
     terms: Terms,
     shares: [Share; 2],
     is_passed: bool,
-    /// Whether the books are past its date.
+    /// Whether the journal's time is past the attempt's deadline.
     is_late: bool,
-    /// Whether a gateway has found it over: the next one may begin.
+    /// Whether a gateway has found the attempt finished, so that the next one may begin.
     seemed_over: bool,
-    /// Whether somebody who refused was answered that all returns.
+    /// Whether a refusal was confirmed with the response that all shares are returned.
     was_told: bool,
 }
 
@@ -85,35 +86,37 @@ struct Attempt {
 enum Gateway {
     #[default]
     Idle,
-    /// It has read one of the two: with the attempt as it was then, and whether the bill was paid.
+    /// The gateway has made the first of its two reads. Holds the attempt's index, its state then,
+    /// and whether the bill was paid.
     Reads(usize, Attempt, bool),
     Passes(usize),
     Returns(usize, [bool; 2]),
 }
 
-/// Everything.
+/// The complete model state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct World {
     attempts: [Attempt; 2],
     gateways: [Gateway; 2],
 }
 
-/// One step. Numbers are those of an attempt, and of a payer or a gateway.
+/// A transition of the model. The first number is an attempt, except in `GoesOn`; the second is a
+/// payer or gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Happening {
-    /// An attempt is asked for.
+    /// An attempt to collect the bill begins.
     Begins(usize),
-    /// A share lands.
+    /// A payer's share arrives in escrow.
     Pays(usize, usize),
-    /// Somebody says no.
+    /// A participant refuses the bill.
     Refuses(usize),
-    /// The register loses its terms.
+    /// The customer database loses the attempt's terms.
     Loses(usize),
-    /// Its date passes.
+    /// The attempt's deadline passes.
     Lapses(usize),
-    /// A gateway begins to look at it, whatever it did before: that may have been cut by a crash.
+    /// A gateway starts processing the attempt. Any unfinished work is abandoned, as in a crash.
     Looks(usize, usize),
-    /// A gateway takes its next step, with a clock that is ahead or not.
+    /// A gateway takes its next step. The flag is set if its clock is ahead.
     GoesOn(usize, bool),
 }
 
@@ -193,7 +196,7 @@ impl Holds {
             || !attempt.shares.iter().any(|it| it.is_in())
     }
 
-    /// Whether a gateway that looks at the first attempt now leaves it alone, if its terms are lost.
+    /// Whether a gateway would leave the first attempt untouched if its terms are lost.
     fn is_frozen(&self, world: &World) -> bool {
         let mut world = world.clone();
         world.gateways[0] = Gateway::Reads(0, world.attempts[0], world.is_paid());
@@ -225,7 +228,7 @@ impl Model for Holds {
             actions.extend(unpaid.map(|payer| Happening::Pays(at, payer)));
             actions.extend((attempt.terms == Terms::Agreed).then_some(Happening::Refuses(at)));
             actions.extend([Happening::Looks(at, 0), Happening::Looks(at, 1)]);
-            // The second attempt is there for what it can do to the first.
+            // The second attempt is modelled only for its effect on the first.
             actions.extend(
                 [Happening::Loses(at), Happening::Lapses(at)].into_iter().filter(|_| at == 0),
             );
@@ -248,7 +251,8 @@ impl Model for Holds {
             Happening::Loses(at) => world.attempts[at].terms = Terms::Lost,
             Happening::Lapses(at) => world.attempts[at].is_late = true,
             Happening::Looks(at, gateway) => {
-                // Only what it goes by, so that equal states are seen to be equal.
+                // Keep only the fields that the gateway uses, so that equivalent states compare
+                // equal.
                 let then = Attempt { seemed_over: false, was_told: false, ..last.attempts[at] };
                 world.gateways[gateway] = Gateway::Reads(at, then, last.is_paid());
             }

@@ -1,16 +1,21 @@
-//! A small model of the settlement rule, checked in every state that it can reach.
+//! A small model of the settlement rule, checked exhaustively with stateright.
 //!
-//! Two gateways of one bank share one book. Two authors pay two payees; one of them signs two
-//! branches. Entries reach either gateway in any order and as often as they like, clocks pass
-//! claim-until one by one, and a gateway may crash between any two steps. [`cast`] says who is
-//! there, [`book`] what is durable, [`rule`] what the bank decides, [`world`] what may happen,
-//! [`properties`] what must hold, and [`bug`] how it can be broken, so that each property is seen
-//! to fail. [`limits`], [`market`], [`holds`] and [`villages`] are four models more: of how a standing
-//! limit goes on, of a cheat that renews it, of held shares, and of what crosses a village's boundary.
+//! Two gateways of one bank share a journal. Two payers pay two payees, and one payer
+//! double-spends. Entries reach either gateway in any order and any number of times. Each gateway's
+//! clock passes the claim deadline independently, and a gateway may crash between any two steps.
 //!
-//! It imports none of ours, so that it can disagree with the journal. It follows the design, and
-//! where that is silent (a contradiction that comes too late, a review that opens again) what the
-//! journal does. A test walks both through every book that can arise and compares them.
+//! - [`cast`] defines the payers, payees and payments.
+//! - [`book`] is the durable journal state, and [`rule`] the bank's decisions.
+//! - [`world`] defines the state transitions, and [`properties`] what must hold.
+//! - [`bug`] lists deliberate bugs, which show that each property can fail.
+//!
+//! Four further models cover renewal of offline limits ([`limits`]), a double spender that renews
+//! its limit ([`market`]), shared bills in escrow ([`holds`]), and replication between villages
+//! ([`villages`]).
+//!
+//! This crate imports no other hundi crate, so that it can disagree with the real journal. It
+//! follows the design, and follows the journal where the design is silent (a double spend detected
+//! too late, a reopened review). A test compares both in every reachable journal state.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod book;

@@ -1,77 +1,78 @@
-//! How a standing limit goes on: a phone, the two gateways of its bank, and couriers between them.
+//! Model of a self-renewing offline limit, with one phone and its bank's two gateways.
 //!
-//! The limit stands in two grants of half its size. The phone pays from the older; its first entry
-//! under the newer, once everything before it is decided, ends the older, and the next one is due.
-//! Entries and grants arrive in any order, whenever they like, or never. Somebody else pays from the
-//! same account, a wage comes, and once everybody is away until all claims have ended.
+//! The limit is issued as two grants of half its size. The phone pays from the older one. Its first
+//! entry under the newer grant, once all earlier entries are decided, ends the older grant and
+//! makes the next one due. Entries and grants arrive in any order, or never. Another device spends
+//! from the same account, a wage arrives, and once all parties stay offline past every claim
+//! deadline.
 
 use stateright::{Model, Property};
 
-/// What the phone may promise in all.
+/// The phone's total offline limit.
 const LIMIT: u8 = 4;
-/// What the phone signs at most.
+/// Maximum number of entries that the phone signs.
 const SIGNED_MAX: usize = 4;
-/// What the wage adds to an account that holds one limit.
+/// The single deposit into the account, which starts with one limit.
 const WAGE: u8 = 2;
 
-/// A grant in use covers what was promised under it.
+/// Property: a grant does not end while a payment under it is in transit, unless it has expired.
 pub const COVERED: &str = "no grant ends while a payment under it is on its way";
-/// Live grants promise no more than the limit.
+/// Property: at most two grants are active, and together they allow at most the limit.
 pub const BOUNDED: &str = "grants in force promise no more than the limit";
-/// Whoever has money and reaches the bank can pay.
+/// Property: a funded phone that is up to date with its bank can pay.
 pub const GOES_ON: &str = "who has money, and was answered, can pay";
 
-/// Ways to break it.
+/// A deliberate bug in the renewal rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Bug {
-    /// The older grant ends with any entry under the newer one, whatever is missing before it.
+    /// Any entry under the newer grant ends the older one, even if earlier entries are missing.
     EndsEarly,
-    /// A gateway issues what was due when it looked, though another has been faster.
+    /// A gateway issues a grant that it found due, even if the other gateway has already issued it.
     WritesWhatWasOvertaken,
-    /// Nothing ends the older grant but time.
+    /// The older grant ends only by expiring.
     NeverEnds,
 }
 
-/// An entry of the phone's log.
+/// An entry in the phone's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Signed {
     grant: usize,
-    /// Nothing, for a request.
+    /// The payment amount, or zero for a renewal request.
     amount: u8,
     is_taken: bool,
 }
 
-/// A grant in the books.
+/// A spending grant, as the journal records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grant {
     limit: u8,
     settled: u8,
     has_ended: bool,
-    /// Claims are over.
+    /// Whether the grant's claim deadline has passed.
     has_lapsed: bool,
-    /// The phone has it.
+    /// Whether the phone has received the grant.
     is_held: bool,
 }
 
-/// Everything.
+/// The complete model state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
     log: Vec<Signed>,
     grants: Vec<Grant>,
-    /// What the customer has beside the reserves.
+    /// The customer's balance outside the reserves.
     free: u8,
-    /// Gateways that have found a grant due and not issued it yet.
+    /// For each gateway, whether it has found a grant due but not issued it yet.
     looked: [bool; 2],
     was_paid: bool,
     was_away: bool,
 }
 
-/// What may happen.
+/// A transition of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Happening {
-    /// The phone signs a payment.
+    /// The phone signs a payment of this amount.
     Pays(u8),
-    /// It signs a request, under the newest grant that it holds.
+    /// The phone signs a renewal request under its newest grant.
     Asks,
     /// An entry reaches the bank.
     Arrives(usize),
@@ -79,20 +80,20 @@ pub enum Happening {
     Learns(usize),
     /// A gateway finds that a grant is due.
     Looks(usize),
-    /// It issues it.
+    /// A gateway issues the grant that it found due.
     Issues(usize),
-    /// It crashes before.
+    /// A gateway crashes before issuing the grant.
     Crashes(usize),
-    /// Another device of the customer pays.
+    /// Another of the customer's devices spends from the account.
     PaidElsewhere,
-    /// Money comes.
+    /// The wage is deposited.
     Wage,
-    /// Nobody meets anybody until claims are over.
+    /// All parties stay offline until every claim deadline has passed.
     Away,
 }
 
 impl World {
-    /// The entries that are decided with everything before them.
+    /// Iterates over the prefix of the log that the bank has received without gaps.
     fn decided(&self) -> impl Iterator<Item = &Signed> {
         self.log.iter().take_while(|it| it.is_taken)
     }
@@ -105,7 +106,7 @@ impl World {
         self.grants.iter().enumerate().filter(|(_, grant)| !grant.has_ended)
     }
 
-    /// What the grants in force can still promise, by the books.
+    /// Returns the amount left in the active grants, according to the journal.
     fn open(&self) -> u8 {
         let total = |grant| -> u8 {
             self.decided().filter(|it| it.grant == grant).map(|it| it.amount).sum()
@@ -113,7 +114,7 @@ impl World {
         self.in_force().map(|(at, grant)| grant.limit.saturating_sub(total(at))).sum()
     }
 
-    /// The grant that the phone pays so much from: the oldest that its log can go on under.
+    /// Returns the oldest usable grant that covers `amount`.
     fn payable(&self, amount: u8) -> Option<usize> {
         let from = self.log.last().map_or(0, |last| last.grant);
         (from..self.grants.len()).find(|at| {
@@ -122,13 +123,13 @@ impl World {
         })
     }
 
-    /// The grant that the phone asks for the next one under.
+    /// Returns the grant under which the phone can sign a renewal request, if any.
     fn askable(&self) -> Option<usize> {
         let newest = self.grants.iter().rposition(|grant| grant.is_held && !grant.has_lapsed)?;
         self.log.last().is_none_or(|last| last.grant < newest).then_some(newest)
     }
 
-    /// What the next grant is over, if one is due.
+    /// Returns the limit of the next grant, if one is due.
     fn due(&self) -> Option<u8> {
         let live = self.in_force().count();
         let reached = self.decided().last().map(|it| it.grant + 1 == self.grants.len());
@@ -141,7 +142,7 @@ impl World {
         (size > 0).then_some(size)
     }
 
-    /// Whether a payment is on its way while the bank has one under a later grant.
+    /// Whether a payment is still in transit although the bank has an entry under a later grant.
     fn arrives_last(&self) -> bool {
         let late = self.log.iter().position(|it| !it.is_taken && it.amount > 0);
         late.is_some_and(|at| {
@@ -165,10 +166,10 @@ impl World {
     }
 }
 
-/// The rule, sound or with a bug.
+/// The renewal model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Limits {
-    /// What is wrong with it.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -246,7 +247,8 @@ impl Model for Limits {
             Happening::Crashes(gateway) => world.looked[gateway] = false,
             Happening::Issues(gateway) => {
                 world.looked[gateway] = false;
-                // Whoever finds one due when nothing has changed issues the same.
+                // Recomputing the grant is equivalent, because the journal is unchanged since the
+                // gateway read it.
                 let overtaken = self.bug == Some(Bug::WritesWhatWasOvertaken);
                 let due = last.due().or(overtaken.then_some(LIMIT / 2));
                 world.issue(due?);
@@ -260,7 +262,7 @@ impl Model for Limits {
                 world.was_away = true;
             }
         }
-        // The book takes only what was decided from it as it is.
+        // The journal rejects decisions based on a stale read.
         if (&world.grants, world.free) != (&last.grants, last.free)
             && !matches!(happening, Happening::Learns(_))
             && self.bug != Some(Bug::WritesWhatWasOvertaken)

@@ -1,43 +1,46 @@
-//! A cheat renews its standing limit day after day, and visits a market that has heard nothing.
+//! Model of a double spender that repeatedly renews its offline limit and pays at an isolated
+//! market.
 //!
-//! Its bank decides one log, with as many renewals as the cheat likes. To the market it shows any
-//! grant, any checkpoint and any entry that it likes, far ahead in another log. The market goes by
-//! what it was shown and what it holds.
+//! The bank decides one branch of its log, with any number of renewals. The attacker may show the
+//! market any grant, any bank checkpoint, and any entry from another branch. The market decides
+//! using only what it has been shown and the payments that it holds.
 
 use stateright::{Model, Property};
 
-/// What each of the two grants in force is over.
+/// The limit of each of the two active grants.
 const HALF: u8 = 2;
-/// Entries that the bank decides at most, and sequence numbers that the market is shown.
+/// Maximum number of entries that the bank decides. `NUMBERS` bounds the sequence numbers shown to
+/// the market.
 const DECIDED_MAX: usize = 3;
 const NUMBERS: usize = 6;
 
-/// One market loses one limit at most, however often that was renewed.
+/// Property: one market accepts at most one limit, however often the limit was renewed.
 pub const ONE_LIMIT: &str = "one market takes one limit at most";
 
-/// Ways to break it.
+/// A deliberate bug in the acceptance rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Bug {
-    /// Checkpoints do not say that a grant has ended.
+    /// Checkpoints do not show that a grant has ended.
     HidesTheEnd,
-    /// The market takes more although a checkpoint does not leave open what it holds.
+    /// The market accepts more payments even if a checkpoint conflicts with those that it holds.
     ForgetsWhatItHolds,
-    /// It goes by an older checkpoint than it knows.
+    /// The market accepts a checkpoint older than one that it has seen.
     TakesOldNews,
 }
 
-/// What a checkpoint says of a grant.
+/// A grant's state in a bank checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grant {
-    /// What was promised under it up to the frontier: all of it, once it has ended.
+    /// Total spent in decided entries, or the whole limit once the grant has ended.
     total: u8,
     settled: u8,
 }
 
-/// What the bank has signed after so many entries: [`World::checkpoints`] has one for each number.
+/// The bank's signed state of all grants. [`World::checkpoints`] has one for each number of decided
+/// entries.
 type Checkpoint = Vec<Grant>;
 
-/// A payment that the market has taken.
+/// A payment that the market accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Taken {
     number: usize,
@@ -47,7 +50,7 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// Whether one author cannot have signed both honestly.
+    /// Whether an honest payer could not have signed both payments.
     fn contradicts(&self, other: &Self) -> bool {
         let (one, next) = if self.number < other.number { (self, other) } else { (other, self) };
         let end = one.start + one.amount;
@@ -58,62 +61,63 @@ impl Taken {
             || next.number - one.number == 1 && next.start != if same { end } else { 0 }
     }
 
-    /// Whether a checkpoint after so many entries leaves it open.
+    /// Whether the payment is still undecided according to a checkpoint that covers `decided`
+    /// entries.
     fn is_open(&self, decided: usize, checkpoint: &Checkpoint) -> bool {
         let total = checkpoint.get(self.grant).map_or(0, |grant| grant.total);
         self.number >= decided && self.start >= total
     }
 }
 
-/// Everything.
+/// The complete model state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
     checkpoints: Vec<Checkpoint>,
-    /// The grant that the log at the bank has reached.
+    /// The grant of the last entry that the bank decided.
     reached: usize,
-    /// The newest checkpoint that the market was shown, and what it holds.
+    /// Index of the newest checkpoint shown to the market.
     shown: usize,
     taken: Vec<Taken>,
 }
 
 impl World {
-    /// All that the market has taken.
+    /// Returns the total amount that the market accepted.
     fn sum(&self) -> u8 {
         self.taken.iter().map(|it| it.amount).sum()
     }
 }
 
-/// What the cheat does.
+/// An action of the attacker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Happening {
-    /// It has its bank decide an entry: so much to a friend, or nothing, under a grant.
+    /// The bank decides an entry of the attacker: a payment to an accomplice, or a zero amount.
     Decided {
-        /// Which grant.
+        /// Index of the grant used.
         grant: usize,
-        /// How much.
+        /// The payment amount.
         amount: u8,
     },
-    /// It pays the market and shows the checkpoint after so many entries.
+    /// The attacker pays the market, and shows it a checkpoint.
     Pays {
-        /// What it signs.
+        /// The signed payment.
         payment: Taken,
-        /// The checkpoint.
+        /// Index of the checkpoint shown, which is the number of entries that it covers.
         shown: usize,
     },
 }
 
-/// The rule, sound or with a bug.
+/// The model of the isolated market.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Market {
-    /// What is wrong with it.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
 impl Market {
-    /// Whether the market takes a payment.
+    /// Whether the market accepts `payment` when shown checkpoint `shown`.
     fn takes(&self, world: &World, payment: &Taken, shown: usize) -> bool {
         let checkpoint = &world.checkpoints[shown];
-        // A grant is good with a checkpoint that reaches its first number.
+        // A grant is usable only with a checkpoint that reaches its first sequence number.
         let Some(grant) = checkpoint.get(payment.grant) else { return false };
         let held = || world.taken.iter().filter(|it| it.grant == payment.grant);
         let sum: u8 = held().map(|it| it.amount).sum();

@@ -1,5 +1,5 @@
-//! What must hold in every state, and what must happen in some, so that nothing holds only because
-//! nothing happens.
+//! Properties of the settlement model: invariants that must hold in every state, and cases that
+//! some state must reach, to rule out vacuous success.
 
 use crate::book::{Account, Case, Standing};
 use crate::cast::{Author, Entry, Payee};
@@ -7,39 +7,40 @@ use crate::rule::Request;
 use crate::world::{Bank, Gateway, Lost, Phase, World};
 use stateright::Property;
 
-/// I3: the grants of an author settle no more than their limits and one guarantee.
+/// I3: a payer's grants pay out at most their limits plus one guarantee.
 pub const SOLVENCY: &str = "I3: grants settle no more than their limits and one guarantee";
 /// I4: every currency sums to zero.
 pub const CONSERVATION: &str = "I4: every currency sums to zero";
 /// I5: each entry posts at most once.
 pub const EXACTLY_ONCE: &str = "I5: an entry moves its amount once, or nothing";
-/// No account that holds somebody's money is overdrawn.
+/// No account that holds customer money is overdrawn.
 pub const COVERED: &str = "no account that holds money is overdrawn";
-/// Who is owed by an honest author, or below the contradiction, and came in time, is paid.
+/// A timely payment settles at once if its payer is honest or it precedes the double spend.
 pub const OWED_IS_PAID: &str = "what is owed and came in time is settled at once";
-/// The guarantee pays after claim-until only.
+/// The guarantee pays only after the claim deadline.
 pub const DRAWN_LATE: &str = "the guarantee pays nobody before claims are over";
-/// Nothing returns to whoever contradicted itself before the review closes.
+/// No reserve returns to a payer before the claim deadline, or during its double-spend review.
 pub const NOTHING_RETURNS: &str = "nothing returns to the payer before claims or a review are over";
-/// A final outcome is never replaced.
+/// A final outcome never changes.
 pub const STANDS: &str = "a final outcome stands for ever";
-/// No answer leaves before what it says is durable.
+/// No response is sent before its outcome is durable.
 pub const DURABLE_FIRST: &str = "what is answered is durable";
-/// When claims and review are over, everybody knows what became of an entry, and no money waits.
+/// After the claim deadline and review, every received entry has a final outcome, and no money is
+/// reserved or pending.
 pub const ALL_DECIDED: &str = "nothing is left open when claims and review are over";
 
-/// All properties.
+/// Returns all invariants and reachability checks.
 pub fn all() -> Vec<Property<Bank>> {
     let mut all = laws();
     all.extend(cases());
-    // What `Draw` takes for granted; no law of the bank.
+    // An assumption of `Draw`, not a rule of the bank.
     all.push(Property::always("at most two entries are contested", |_, world: &World| {
         contested(world).len() <= 2
     }));
     all
 }
 
-/// What must hold in every state.
+/// Returns the invariants, which must hold in every state.
 pub fn laws() -> Vec<Property<Bank>> {
     vec![
         Property::always(SOLVENCY, |_, world: &World| {
@@ -78,7 +79,8 @@ pub fn laws() -> Vec<Property<Bank>> {
         Property::always(NOTHING_RETURNS, |_, world: &World| {
             Author::ALL.into_iter().all(|author| {
                 let held = world.book.balance(author, Account::Payer) == 0;
-                // What is found too late finds that claims were over.
+                // Reserves may be released if the double spend was detected only after the claim
+                // deadline.
                 let late = world.book.found_late(author) && world.book.claims_ended(author);
                 held || late || is_over(world, author)
             })
@@ -109,7 +111,7 @@ pub fn laws() -> Vec<Property<Bank>> {
     ]
 }
 
-/// What must happen in some state.
+/// Returns the cases that at least one state must reach.
 pub fn cases() -> Vec<Property<Bank>> {
     use Entry::{Below, Honest, Part, Rest, Whole};
     vec![
@@ -232,7 +234,7 @@ fn is(world: &World, entry: Entry, standing: Standing) -> bool {
     world.book.standing(entry) == standing
 }
 
-/// What was paid under an author's grants, guarantee included.
+/// Returns the total paid under a payer's grants, including the guarantee.
 fn moved(world: &World, author: Author) -> i8 {
     author.entries().map(|entry| world.book.moved(entry)).sum()
 }
@@ -249,12 +251,12 @@ fn closed(world: &World) -> bool {
     world.book.case(Author::Equivocator) == Case::Closed
 }
 
-/// Whether an author's claims are over and no review goes on.
+/// Whether the payer's claim deadline has passed and no review is open.
 fn is_over(world: &World, author: Author) -> bool {
     world.book.claims_ended(author) && world.book.case(author) != Case::Open
 }
 
-/// The entry that a gateway has taken in and that is not durable.
+/// Returns the entry that a gateway has decided but not yet written.
 fn holds(gateway: &Gateway) -> Option<Entry> {
     match gateway.phase {
         Phase::Holding { request: Request::Submit(entry), .. } => Some(entry),

@@ -1,51 +1,51 @@
-//! The settlement rule: what a bank decides about a request, from the book as it read it.
+//! The settlement rule: the bank's decision on a request, given the journal state that it read.
 //!
-//! It decides and writes nothing: the steps that it returns are one unit of work. With a [`Bug`] it
-//! decides wrongly, in one way.
+//! Deciding writes nothing; it returns the steps of one atomic unit of work. A [`Bug`] makes it
+//! decide wrongly in one specific way.
 
 use crate::book::{Account, Book, Case, Standing, Step};
 use crate::bug::Bug;
 use crate::cast::{Author, Entry};
 
-/// The order that is drawn among contested entries. There are never more than two, so that these
-/// are all orders.
+/// The random order in which contested entries are paid. At most two are contested, so there are
+/// only two orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Draw {
-    /// As in the log.
+    /// Log order.
     Ascending,
-    /// The other way round.
+    /// Reverse log order.
     Descending,
 }
 
-/// What a gateway is asked to do.
+/// A request to a gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Request {
-    /// Take an entry, for the first time or again.
+    /// Submits or resubmits an entry.
     Submit(Entry),
-    /// Do what is due when claim-until has passed, with this order drawn.
+    /// Processes the claim deadline, paying contested entries in the given order.
     EndClaims(Draw),
-    /// Close the equivocator's review: what was paid provisionally stays, or is denied.
+    /// Closes the double spender's review, confirming or reversing the provisional payments.
     CloseCase {
-        /// Whether the payees were found to be in it.
+        /// Whether the review found that the payees colluded, which reverses their payments.
         denied: bool,
     },
 }
 
-/// What a gateway knows when it decides.
+/// The inputs to a gateway's decision.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    /// The book as it read it.
+    /// The journal state that the gateway read.
     pub book: &'a Book,
-    /// Whether claim-until has passed by its own clock.
+    /// Whether the claim deadline has passed by the gateway's own clock.
     pub late: bool,
-    /// The entries that it took itself; only a bug asks.
+    /// Bit set of the entries that this gateway received. Only an injected bug uses it.
     pub taken: u8,
-    /// What is wrong with it.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
 impl View<'_> {
-    /// Whether a request is refused as a whole, or would change nothing.
+    /// Whether a request is rejected or would change nothing.
     pub fn refuses(&self, request: Request) -> bool {
         match request {
             Request::Submit(entry) => {
@@ -62,7 +62,7 @@ impl View<'_> {
         }
     }
 
-    /// The unit of work that a request leads to; nothing when it is refused.
+    /// Returns the unit of work for a request, which is empty if the request is rejected.
     pub fn decide(self, request: Request) -> Vec<Step> {
         if self.refuses(request) {
             return Vec::new();
@@ -85,7 +85,7 @@ impl View<'_> {
     }
 }
 
-/// One decision in progress: the book as it will be, and how it becomes so.
+/// A decision in progress: its steps so far, and the journal state after them.
 struct Work<'a> {
     view: View<'a>,
     book: Book,
@@ -123,8 +123,8 @@ impl Work<'_> {
         }
     }
 
-    /// Holds a new entry against all that is known of its author. What comes late lowers nothing,
-    /// and so takes nothing from whoever came in time.
+    /// Checks a new entry for conflicts with its payer's known entries. A late entry does not move
+    /// the start of the conflict, so it cannot harm timely payees.
     fn look_for_contradiction(&mut self, entry: Entry, late: bool) {
         let author = entry.author();
         let found = self.known(author).into_iter().filter(|other| other.contradicts(entry));
@@ -137,7 +137,7 @@ impl Work<'_> {
         }
     }
 
-    /// The entries of an author that a new one is held against.
+    /// Returns the payer's entries that a new one is checked against.
     fn known(&self, author: Author) -> Vec<Entry> {
         let mut known = self.book.standing_so(author, |it| it != Standing::Absent);
         if self.view.has(Bug::KeepsConflictsToItself) {
@@ -146,7 +146,7 @@ impl Work<'_> {
         known
     }
 
-    /// Where an author's contradiction starts, if there is one.
+    /// Returns the running total at which the payer's double spend starts, if there is one.
     fn lowest(&self, author: Author) -> Option<i8> {
         if !self.view.has(Bug::KeepsConflictsToItself) {
             return self.book.lowest(author);
@@ -160,7 +160,8 @@ impl Work<'_> {
         self.book.balance(author, Account::Reserve)
     }
 
-    /// What of a reserve is not set aside for what was promised below the contradiction.
+    /// Returns the part of the reserve that is not set aside for payments preceding the double
+    /// spend.
     fn unpromised(&self, author: Author) -> i8 {
         let lowest = self.lowest(author).unwrap_or_default();
         let below = author.entries().filter(|entry| entry.total() <= lowest);
@@ -176,8 +177,8 @@ impl Work<'_> {
         self.record(Step::Stand(entry, Standing::Settled));
     }
 
-    /// Claim-until has passed: what is left of the reserves returns, or under a contradiction pays
-    /// those who wait, in the order drawn, and then the guarantee does.
+    /// Processes the claim deadline. Releases the remaining reserves, unless a review is open: then
+    /// contested entries are paid in the drawn order, from the reserves and then the guarantee.
     fn end_claims(&mut self, author: Author, draw: Draw) {
         if self.book.claims_ended(author) {
             return;
@@ -186,7 +187,8 @@ impl Work<'_> {
         if self.book.case(author) != Case::Open {
             return self.release(author);
         }
-        // Claims were over before anybody knew, but for who claimed at a gateway whose clock was behind.
+        // The double spend was detected after the deadline. Keep the reserve only if an entry then
+        // arrived in time at a gateway with a slower clock.
         if self.book.found_late(author) {
             self.release_from(author, Account::Spare);
             if self.book.lowest(author).is_none() {
@@ -209,7 +211,7 @@ impl Work<'_> {
         self.book.standing_so(author, |it| it == Standing::Contested)
     }
 
-    /// Pays an entry whole until the review closes, or not at all.
+    /// Pays an entry provisionally in full, or returns `false` if the funds do not cover it.
     fn pay_provisionally(&mut self, entry: Entry) -> bool {
         let terms = entry.terms();
         let from_reserve = terms.amount.min(self.reserve(terms.author));
@@ -229,7 +231,8 @@ impl Work<'_> {
         true
     }
 
-    /// Moves what reserve, spare reserve and guarantee give to a payee, or below zero back.
+    /// Posts the amounts from the reserve, spare reserve and guarantee to the payee's pending
+    /// account. Negative amounts reverse a payment.
     fn move_provisionally(&mut self, entry: Entry, parts: [i8; 3]) {
         let terms = entry.terms();
         let from = [Account::Reserve, Account::Spare, Account::Receivable];
@@ -240,7 +243,8 @@ impl Work<'_> {
         self.post(terms.author, pending, parts.into_iter().sum(), Some(entry));
     }
 
-    /// Those whom the review denies get nothing, and the others who wait what they had.
+    /// Closes a review. Reverses provisional payments if `denied`, pays waiting entries from the
+    /// remaining funds, and finalises all outcomes.
     fn close_case(&mut self, author: Author, denied: bool) {
         let provisional = |it| matches!(it, Standing::Provisional { .. });
         for entry in self.book.standing_so(author, provisional) {
@@ -254,7 +258,7 @@ impl Work<'_> {
             }
         }
         if !self.view.has(Bug::LeavesWhoWaits) {
-            // One waits at most: the other of two was paid in the order drawn.
+            // At most one entry is waiting, because the draw paid the other.
             for entry in self.waiting(author) {
                 if !self.pay_provisionally(entry) {
                     self.record(Step::Stand(entry, Standing::Uncovered));

@@ -1,24 +1,26 @@
-//! Replication across a village's boundary, and convergence within it.
+//! Model of replication between villages, and of convergence within one.
 //!
 //! A traveller pays a shop in another village. The shop has no spending grant, and signs a refund
-//! under its enrolment. Its neighbour and a stranger from a third village only carry. Any two meet at
-//! any time, anybody reaches the bank, the traveller may be frozen, its grant lapses, and guests
-//! expire. A session is atomic here; the simulator interrupts real ones.
+//! under its enrolment. Its neighbour and a stranger from a third village only relay. At any time,
+//! two nodes may sync, a node may reach the bank, the traveller may be frozen, or its grant may
+//! expire. A node may also forget a guest: an author with no spending grant or undecided entry.
+//! Sync sessions are atomic here; the simulator tests interrupted ones.
 
 use stateright::{Model, Property};
 
-/// Once their sessions change nothing, the nodes of a village hold the same members.
+/// Property: once syncing changes nothing, a village's nodes hold the same records of its members.
 pub const CONVERGES: &str = "a quiet village agrees on its members";
-/// Once sessions change nothing, every node holds a live alert, or none does.
+/// Property: once syncing changes nothing, either every node or none holds an unexpired freeze.
 pub const ALERTS: &str = "a live alert reaches every village";
-/// Once their sessions change nothing, a payee's neighbour carries the undecided payment.
+/// Property: once syncing changes nothing, the payee's neighbour holds the undecided payment.
 pub const CARRIED: &str = "an undecided payment is carried";
-/// An entry enters a village only through one of its parties.
+/// Property: an entry enters a village only through its payer or payee.
 pub const BOUNDED: &str = "no entry reaches a village through a mere visitor";
-/// A session brings a node no guest, except as the answer to an entry.
+/// Property: syncing does not restore a forgotten inactive author (guest), except in response to an
+/// entry.
 pub const EXPIRES: &str = "an expired guest stays away";
 
-/// Nodes. The first two are also the authors, and the parties of each other's entries.
+/// Node indices. The first two are also the authors, and pay each other.
 const TRAVELLER: usize = 0;
 const SHOP: usize = 1;
 const NEIGHBOUR: usize = 2;
@@ -26,7 +28,7 @@ const STRANGER: usize = 3;
 const VILLAGE: [u8; 4] = [0, 1, 1, 2];
 const AUTHORS: [usize; 2] = [TRAVELLER, SHOP];
 
-/// An author's records, as bits.
+/// Bit flags for the kinds of records about an author.
 const ENROLMENT: u8 = 1;
 const GRANT: u8 = 2;
 const ENTRY: u8 = 4;
@@ -34,26 +36,26 @@ const CHECKPOINT: u8 = 8;
 const FREEZE: u8 = 16;
 const ALERT: u8 = GRANT | FREEZE;
 
-/// Ways to break it.
+/// A deliberate bug in the replication rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Bug {
-    /// A village reconciles its guests too.
+    /// A village also syncs its inactive authors (guests).
     ReconcilesGuests,
-    /// A guest's decided entry gets no answer.
+    /// A node that is sent an already decided entry does not respond with the checkpoint.
     IgnoresGuestEntries,
-    /// A node offers other people's payments to another village.
+    /// A node offers third parties' payments to another village.
     ForwardsOthers,
-    /// A village carries only the payers that ask for it, and this one does not.
+    /// A village relays only for payers that opt in, and the traveller does not.
     PayerOptsOut,
-    /// Alerts stop at the boundary.
+    /// Freezes do not cross village boundaries.
     LocalAlerts,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Node {
     records: [u8; 2],
-    /// Whether it holds a bulletin from after the end of the traveller's grant.
+    /// Whether the node has a bank bulletin dated after the traveller's grant expired.
     is_late: bool,
 }
 
@@ -78,41 +80,42 @@ impl Node {
         self.records[author] & records == records
     }
 
-    /// The records of an author that is a member.
+    /// Returns an author's records if it is a member, that is, has a spending grant or an undecided
+    /// entry.
     fn member(&self, author: usize) -> Option<u8> {
         Some(self.records[author]).filter(|held| held & (GRANT | ENTRY) != 0)
     }
 }
 
-/// Everything.
+/// The complete model state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct World {
     nodes: [Node; 4],
     bank: Node,
     is_signed: [bool; 2],
-    /// Whether the stranger has met the traveller or the shop.
+    /// Whether the stranger has synced with the traveller or the shop.
     has_met_party: bool,
 }
 
-/// One step of the model. Numbers are nodes, unless named otherwise.
+/// A transition of the model. Numbers are node indices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Action {
-    /// An author signs its entry, and shows it to the other party.
+    /// An author signs its entry, and shows it to the counterparty.
     Sign(usize),
-    /// Two nodes run a session.
+    /// Two nodes run a sync session.
     Meet(usize, usize),
-    /// A node reaches the bank.
+    /// A node syncs with the bank.
     Uplink(usize),
     /// The bank freezes the traveller.
     Freeze,
-    /// Bank time passes the end of the traveller's grant.
+    /// The traveller's grant expires at the bank.
     Lapse,
-    /// A node forgets an author that is a guest.
+    /// A node (first) forgets an inactive author (second).
     Expire(usize, usize),
 }
 
-/// The rules, sound or with a bug.
+/// The village replication model.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Villages {
@@ -124,12 +127,12 @@ fn pairs() -> impl Iterator<Item = (usize, usize)> {
 }
 
 impl Villages {
-    /// The rules with a bug.
+    /// Returns the model with an injected bug.
     pub fn with(bug: Bug) -> Self {
         Self { bug: Some(bug) }
     }
 
-    /// Whether a node offers an author to a peer.
+    /// Whether node `from` offers an author's records to node `to`.
     fn offers(&self, nodes: &[Node; 4], from: usize, to: usize, author: usize) -> bool {
         let (node, bug) = (&nodes[from], self.bug);
         if VILLAGE[from] == VILLAGE[to] {

@@ -1,10 +1,10 @@
-//! What may happen: two gateways over one book, and everybody around them.
+//! State transitions of the settlement model: two gateways that share one journal.
 //!
-//! A gateway reads the book and decides; it holds the unit of work until it is durable; then it
-//! answers. The book takes a unit of work only if nothing was written since it was read: what was
-//! overtaken is thrown away and asked for again. A crash loses what the gateway has in memory.
-//! Entries are never used up: each may be submitted to either gateway at any time and any number
-//! of times, which covers loss, delay, disorder, duplicates and retries.
+//! A gateway reads the journal, decides, writes the unit of work, and then responds. The journal
+//! accepts a write only if nothing was written since the read; a stale decision is discarded and
+//! the request retried. A crash loses the gateway's memory. Any entry may be submitted to either
+//! gateway at any time and any number of times, which covers loss, delay, reordering, duplicates
+//! and retries.
 
 use crate::book::{Book, Standing, Step};
 use crate::bug::Bug;
@@ -13,98 +13,99 @@ use crate::properties;
 use crate::rule::{Draw, Request, View};
 use stateright::{Model, Property};
 
-/// How many gateways there are.
+/// Number of gateways.
 pub const GATEWAYS: usize = 2;
 
-/// What a gateway is doing.
+/// A gateway's processing state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Phase {
-    /// Waits to be asked.
+    /// Waiting for a request.
     Idle,
-    /// Has decided, and nothing of it is durable.
+    /// Holding a decision that is not durable yet.
     Holding {
-        /// What it was asked.
+        /// The request that was decided.
         request: Request,
-        /// The unit of work.
+        /// The steps to write.
         unit: Vec<Step>,
     },
-    /// Holds a unit of work that the book will not take, because the other gateway was faster.
+    /// Holding a stale decision, which the journal will reject because the other gateway wrote
+    /// first.
     Overtaken,
-    /// Is about to answer.
+    /// About to respond to a submission.
     Answering {
-        /// About which entry.
+        /// The submitted entry.
         entry: Entry,
-        /// With what.
+        /// The status to report.
         answer: Standing,
-        /// Whether the answer was on record.
+        /// Whether the entry had already been decided.
         repeated: bool,
-        /// What it has still to write: nothing, but for a bug.
+        /// Steps still to be written. Empty unless a bug is injected.
         unwritten: Vec<Step>,
     },
-    /// Crashed.
+    /// Crashed, and not restarted yet.
     Down {
-        /// What that lost.
+        /// The work that the crash lost.
         lost: Lost,
     },
 }
 
-/// What a crash lost.
+/// The work that a gateway lost in a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Lost {
-    /// Nothing that anybody waits for.
+    /// Nothing that a client is waiting for.
     Nothing,
-    /// An entry that was not durable.
+    /// A submitted entry that was not durable yet.
     Intake(Entry),
-    /// The answer to one that was.
+    /// The response for an entry that was already durable.
     Answer(Entry),
 }
 
-/// One gateway.
+/// The state of one gateway.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Gateway {
-    /// What it is doing.
+    /// The gateway's processing state.
     pub phase: Phase,
-    /// Whether claim-until has passed by its clock.
+    /// Whether the claim deadline has passed by this gateway's clock.
     pub late: bool,
-    /// The entries that it took itself, one bit each; kept for a bug only.
+    /// Bit set of the entries that this gateway received. Only an injected bug uses it.
     taken: u8,
 }
 
-/// Everything.
+/// The complete model state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
-    /// What is durable.
+    /// The shared, durable journal.
     pub book: Book,
-    /// The gateways.
+    /// The state of each gateway.
     pub gateways: [Gateway; GATEWAYS],
 }
 
-/// What may happen to a gateway.
+/// An event at one gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Happening {
-    /// It is asked something.
+    /// The gateway receives a request.
     Asked(Request),
-    /// It writes its unit of work, if the book takes it.
+    /// The gateway writes its unit of work, unless it is stale.
     Writes,
-    /// It crashes while it writes: only where a unit of work can be torn.
+    /// The gateway crashes halfway through a write. Possible only with the torn write bug.
     CrashesWriting,
-    /// Its answer arrives.
+    /// The gateway's response is delivered.
     Answers,
-    /// It crashes.
+    /// The gateway crashes.
     Crashes,
-    /// It starts again and reads the book.
+    /// The gateway restarts and reads the journal.
     Restarts,
-    /// Claim-until passes by its clock.
+    /// The claim deadline passes by the gateway's clock.
     ClockPasses,
 }
 
-/// What may happen, and to which gateway.
+/// A transition of the model: a gateway's index and the event at it.
 pub type Action = (usize, Happening);
 
-/// The bank, sound or with a bug.
+/// The settlement model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bank {
-    /// What is wrong with it.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -114,7 +115,7 @@ impl Bank {
         View { book: &world.book, late: gateway.late, taken: gateway.taken, bug: self.bug }
     }
 
-    /// What a gateway does when it is asked.
+    /// Returns a gateway's next phase after it receives `request`.
     fn asked(&self, world: &World, at: usize, request: Request) -> Phase {
         let view = self.view(world, at);
         let unit = view.decide(request);
@@ -129,7 +130,7 @@ impl Bank {
         }
     }
 
-    /// Writes a unit of work and overtakes whoever decided from the book as it was.
+    /// Writes a unit of work, and marks the other gateway's pending decision as stale.
     fn write(&self, world: &mut World, at: usize, unit: &[Step]) {
         if unit.is_empty() {
             return;
@@ -145,7 +146,8 @@ impl Bank {
         }
     }
 
-    /// What a gateway does that writes what it holds.
+    /// Writes a gateway's pending decision, or discards it if stale, and advances the gateway's
+    /// phase.
     fn writes(&self, world: &mut World, at: usize) {
         let Phase::Holding { request, unit } = world.gateways[at].phase.clone() else {
             world.gateways[at].phase = Phase::Idle;
@@ -165,14 +167,14 @@ impl Bank {
     }
 }
 
-/// What the book says about an entry once a unit of work is written.
+/// Returns the status that an entry will have once `unit` is written.
 fn standing_after(book: &Book, unit: &[Step], entry: Entry) -> Standing {
     let mut book = book.clone();
     unit.iter().for_each(|step| book.apply(*step));
     book.standing(entry)
 }
 
-/// Everything that a gateway may be asked.
+/// Iterates over all possible requests.
 pub fn requests() -> impl Iterator<Item = Request> {
     let entries = Entry::ALL.into_iter().map(Request::Submit);
     entries.chain([
@@ -197,7 +199,8 @@ impl Model for Bank {
             match gateway.phase {
                 Phase::Idle => {
                     let view = self.view(world, at);
-                    // An entry on record is answered; other requests that change nothing are idle.
+                    // Resubmitted entries get a response. Skip other requests that would change
+                    // nothing.
                     let asked = requests().filter(|request| {
                         matches!(request, Request::Submit(_)) || !view.refuses(*request)
                     });

@@ -1,4 +1,4 @@
-//! A bank that signs whatever it is asked to, right or wrong: who tries a device needs its records, and no books.
+//! A mock bank without a journal that signs any record, valid or not, for testing devices.
 
 use crate::{amount, rupees};
 use hundi_ledger::codec::{List, Text};
@@ -15,20 +15,20 @@ use hundi_ledger::record::{Record, Signed, VERSION, sign};
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 
-/// When its network begins, Unix seconds.
+/// Start time of the mock network, in Unix seconds.
 pub const START: u32 = 1_700_000_000;
 
-/// Both banks of the network: they sign with the same keys.
+/// Signs records for both banks of a test network, which share the same keys.
 pub struct Issuer {
     root: SecretKey,
     online: SecretKey,
     sealing: SealingSecret,
-    /// The network.
+    /// The test network's definition.
     pub network: Network,
 }
 
 impl Issuer {
-    /// Of a network with that name.
+    /// Creates an issuer for a network called `name`.
     pub fn new(name: &str) -> Self {
         let [root, online] = [200, 201].map(|seed| SecretKey::from_seed(&[seed; 32]));
         let banks = [(1, "First Bank"), (2, "Second Bank")].map(|(number, name)| Listed {
@@ -48,7 +48,7 @@ impl Issuer {
         Self { root, online, sealing, network }
     }
 
-    /// The network's id.
+    /// Returns the network's ID.
     pub fn id(&self) -> NetworkId {
         self.network.id()
     }
@@ -57,12 +57,12 @@ impl Issuer {
         sign(&self.id(), record, by).unwrap().into_inner()
     }
 
-    /// The certificate of the first bank.
+    /// Returns the first bank's key certificate, as an encoded item.
     pub fn certificate(&self) -> Vec<u8> {
         self.certificate_of(BankNumber(1))
     }
 
-    /// The certificate of one of the banks.
+    /// Returns the key certificate of `bank`, as an encoded item.
     pub fn certificate_of(&self, bank: BankNumber) -> Vec<u8> {
         let certificate = Certificate {
             version: VERSION,
@@ -75,7 +75,7 @@ impl Issuer {
         Item::Certificate(self.signed(certificate, &self.root)).encode()
     }
 
-    /// A grant of that serial and limit; serial 0 is the enrolment grant.
+    /// Returns an unsigned grant with the given serial and limit. Serial 0 is the enrolment grant.
     pub fn grant(&self, to: AuthorId, sealing: SealingKey, serial: u16, limit: u64) -> Grant {
         Grant {
             version: VERSION,
@@ -103,12 +103,13 @@ impl Issuer {
         }
     }
 
-    /// A grant as an item.
+    /// Signs a grant, and returns it as an encoded item.
     pub fn granted(&self, grant: Grant) -> Vec<u8> {
         Item::Grant(self.signed(grant, &self.online)).encode()
     }
 
-    /// A checkpoint with everything up to `frontier` decided, and these outcomes named.
+    /// Returns a signed checkpoint that marks all entries up to `frontier` as decided, and lists
+    /// `outcomes`.
     pub fn checkpoint(
         &self,
         author: AuthorId,
@@ -119,7 +120,7 @@ impl Issuer {
         self.checkpoint_with(author, number, frontier, outcomes, |_| {})
     }
 
-    /// [`Issuer::checkpoint`] with something changed before it is signed.
+    /// Like [`Issuer::checkpoint`], but applies `change` before signing.
     pub fn checkpoint_with(
         &self,
         author: AuthorId,
@@ -154,7 +155,7 @@ impl Issuer {
         Item::Checkpoint(self.signed(checkpoint, &self.online)).encode()
     }
 
-    /// The freeze of an author.
+    /// Returns a signed record that freezes `author` as lost.
     pub fn freeze(&self, author: AuthorId) -> Vec<u8> {
         let freeze = Freeze {
             version: VERSION,
@@ -166,12 +167,12 @@ impl Issuer {
         Item::Freeze(self.signed(freeze, &self.online)).encode()
     }
 
-    /// What the bank says at that time, with no freezes.
+    /// Returns the first bank's signed bulletin for `time`, with no freezes.
     pub fn bulletin(&self, epoch: u32, time: u32) -> Vec<u8> {
         self.bulletin_of(BankNumber(1), epoch, time)
     }
 
-    /// [`Issuer::bulletin`] of one of the banks.
+    /// Like [`Issuer::bulletin`], but for the given bank.
     pub fn bulletin_of(&self, bank: BankNumber, epoch: u32, time: u32) -> Vec<u8> {
         let bulletin = Bulletin {
             version: VERSION,

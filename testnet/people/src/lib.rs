@@ -1,6 +1,6 @@
-//! A network, its banks, and people who really sign and seal what they hand in, honestly or not. For the tests and
-//! judges of every crate, and for nothing that is shipped: keys follow from seeds, and what breaks a rule of the
-//! ledger by mistake panics, as in a test.
+//! Test fixtures shared by all crates: a network, its banks, and customers that sign and encrypt
+//! real entries, honestly or not. Never use them in shipped code: keys derive from fixed seeds, and
+//! invalid input panics.
 #![allow(clippy::unwrap_used)]
 
 mod issuer;
@@ -19,37 +19,37 @@ use hundi_ledger::record::{Signed, VERSION, sign};
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 
-/// The bank of most people.
+/// The default bank of test customers.
 pub const BANK: BankNumber = BankNumber(1);
 
-/// A bank, by the secrets that it signs and opens with.
+/// A test bank's identity and key seeds.
 #[derive(Clone, Copy, Debug)]
 pub struct Bank {
-    /// Its number in the network.
+    /// The bank's number in the network.
     pub number: BankNumber,
-    /// Its name there.
+    /// The bank's display name.
     pub name: &'static str,
-    /// What its keys follow from: the root, the one that issues, the one that settles, and the one that opens.
+    /// Seeds of the root, issuing, settlement and decryption keys, in that order.
     pub seeds: [[u8; 32]; 4],
 }
 
 impl Bank {
-    /// A bank whose seeds repeat a byte each.
+    /// Creates a bank whose key seeds each repeat one byte.
     pub fn new(number: BankNumber, seeds: [u8; 4]) -> Self {
         Self { number, name: "bank", seeds: seeds.map(|seed| [seed; 32]) }
     }
 
-    /// What it signs certificates with.
+    /// Returns the root key, which signs certificates.
     pub fn root(&self) -> SecretKey {
         SecretKey::from_seed(&self.seeds[0])
     }
 
-    /// What it opens bodies with.
+    /// Returns the key that decrypts entry bodies.
     pub fn sealing(&self) -> SealingSecret {
         SealingSecret::from_bytes(&self.seeds[3])
     }
 
-    /// What it decides with.
+    /// Returns the online keys that the journal needs.
     pub fn keys(&self) -> Keys {
         Keys {
             issue: SecretKey::from_seed(&self.seeds[1]).into(),
@@ -60,7 +60,7 @@ impl Bank {
         }
     }
 
-    /// The certificates of both keys that sign, as records.
+    /// Returns the signed certificates of the issuing and settlement keys.
     pub fn certificates(&self, network: &NetworkId) -> [Signed<Certificate>; 2] {
         let (keys, bank) = (self.keys(), self.number);
         let roles = [(1, keys.issue.public(), ROLE_ISSUE), (2, keys.settle.public(), ROLE_SETTLE)];
@@ -71,13 +71,13 @@ impl Bank {
         })
     }
 
-    /// What makes it able to sign.
+    /// Returns the journal inputs that install both certificates, so that the bank can sign.
     pub fn founding(&self, network: &NetworkId) -> [Input; 2] {
         self.certificates(network).map(|it| Input::InstallCertificate { record: it.encode() })
     }
 }
 
-/// The network of these banks, which begins at `start`, Unix seconds.
+/// Builds a network of `banks` that begins at `start`, in Unix seconds.
 pub fn network(name: &str, start: u32, epoch_seconds: u32, banks: &[Bank]) -> Network {
     let listed = |bank: &Bank| network::Bank {
         number: bank.number,
@@ -94,12 +94,12 @@ pub fn network(name: &str, start: u32, epoch_seconds: u32, banks: &[Bank]) -> Ne
     .unwrap()
 }
 
-/// So many minor units.
+/// Converts minor units to an `Amount`.
 pub fn amount(minor: u64) -> Amount {
     Amount::new(minor).unwrap()
 }
 
-/// What most people pay in.
+/// Returns the default test currency, INR.
 pub fn rupees() -> Currency {
     Currency::new("INR").unwrap()
 }

@@ -1,4 +1,4 @@
-//! Somebody with a phone: keys and a log, without a daemon.
+//! A test customer: keys and a payment log, without an engine or daemon.
 
 use crate::{BANK, amount};
 use hundi_ledger::ask::DeviceRequest;
@@ -15,21 +15,22 @@ use hundi_ledger::seal::{self, ContentKey, SealingSecret, Shared, content_key};
 use hundi_ledger::sign::SecretKey;
 use hundi_ledger::voucher::{Claim, Voucher};
 
-/// When everything is signed, by the phone's clock.
+/// Timestamp of every signed entry.
 const TIME: u32 = 7;
 
-/// A customer of the first bank, who signs whatever it is told to.
+/// A test customer of the first bank, which signs any entry on request.
 pub struct Person {
-    /// Who it is to others.
+    /// The customer's public identity.
     pub author: AuthorId,
-    /// What it opens with.
+    /// The customer's decryption key.
     pub sealing: SealingSecret,
-    /// Where its log stands. Who puts an earlier one back contradicts itself.
+    /// The current end of the customer's log. Restore an earlier value to double-spend.
     pub log: Log,
     secret: SecretKey,
     network: NetworkId,
     bank: SealingKey,
-    /// What it shares with the bank, and with whom it paid last: agreeing takes longer than signing.
+    /// Cached shared secrets with the bank and the last payee, because key agreement is slower than
+    /// signing.
     shared: [Option<(SealingKey, Shared)>; 2],
 }
 
@@ -39,12 +40,12 @@ impl std::fmt::Debug for Person {
     }
 }
 
-/// What a payer has to know of whom it pays.
+/// The public keys needed to pay somebody.
 #[derive(Clone, Copy, Debug)]
 pub struct Payee {
-    /// The author that is paid.
+    /// The payee's identity.
     pub author: AuthorId,
-    /// The key that the payment is sealed to, besides the bank's.
+    /// The payee's encryption key. The payment is also encrypted to the bank.
     pub sealing: SealingKey,
 }
 
@@ -54,16 +55,16 @@ impl From<&Person> for Payee {
     }
 }
 
-/// An entry that somebody signed.
+/// A signed log entry.
 #[derive(Clone)]
 pub struct Made {
-    /// Its id.
+    /// The entry's ID.
     pub id: Hash,
-    /// What verifies it.
+    /// The author's signature.
     pub signature: Signature,
-    /// The encoded item.
+    /// The entry, encoded as an item.
     pub item: Vec<u8>,
-    /// What its body is sealed with, for whoever reads it.
+    /// The key that encrypts the entry's body, needed to sign a receipt.
     key: ContentKey,
 }
 
@@ -74,23 +75,23 @@ impl std::fmt::Debug for Made {
 }
 
 impl Person {
-    /// Signs a bound voucher over to a shop.
+    /// Signs a claim that transfers a voucher bound to this customer to `shop`.
     pub fn sign_over(&self, voucher: Signed<Voucher>, shop: AuthorId) -> Claim {
         Claim::sign(&self.network, voucher, shop, &self.secret)
     }
 
-    /// Signs a question to the bank, which is found at `origin`.
+    /// Signs a device request to the bank at `origin`.
     pub fn inquire(&self, origin: &str, what: &str, at: u64) -> Signature {
         let (network, author) = (self.network, self.author);
         DeviceRequest { network, author, origin, what, at }.sign(&self.secret)
     }
 
-    /// Somebody whose seed repeats a byte.
+    /// Creates a customer whose key seed repeats one byte.
     pub fn new(network: NetworkId, bank: SealingKey, seed: u8) -> Self {
         Self::of_seed(network, bank, [seed; 32])
     }
 
-    /// Somebody whose keys follow from `seed`, at the bank with that sealing key.
+    /// Creates a customer with keys derived from `seed`. `bank` is the bank's encryption key.
     pub fn of_seed(network: NetworkId, bank: SealingKey, seed: [u8; 32]) -> Self {
         let secret = SecretKey::from_seed(&seed);
         let author = AuthorId { bank: BANK, key: secret.public() };
@@ -98,17 +99,17 @@ impl Person {
         Self { author, sealing, log, secret, network, bank, shared: [None, None] }
     }
 
-    /// Pays somebody under the first grant.
+    /// Signs a payment under the first spending grant.
     pub fn pay(&mut self, payee: impl Into<Payee>, minor: u64) -> Made {
         self.pay_under(1, payee, minor)
     }
 
-    /// Pays somebody under the grant with that serial.
+    /// Signs a payment under the spending grant with the given serial.
     pub fn pay_under(&mut self, serial: u16, payee: impl Into<Payee>, minor: u64) -> Made {
         self.pay_request(serial, payee.into(), RequestId([1; 8]), minor)
     }
 
-    /// Pays a payment request under the grant with that serial.
+    /// Signs a payment for a specific request, under the spending grant with the given serial.
     pub fn pay_request(
         &mut self,
         serial: u16,
@@ -128,7 +129,8 @@ impl Person {
         self.write(Kind::PAYMENT, serial, amount(minor), Some(sealing), &plaintext)
     }
 
-    /// Refunds a payment from the account or, if `spends`, from the first grant.
+    /// Signs a refund, paid from the first spending grant if `spends`, and otherwise from the
+    /// account.
     pub fn refund(&mut self, payer: &Self, original: Hash, minor: u64, spends: bool) -> Made {
         let (Payee { author: payee, sealing }, sum) = (payer.into(), amount(minor));
         let plaintext = Plaintext::Refund(Refund { payee, original, sum, memo: Text::default() });
@@ -136,14 +138,14 @@ impl Person {
         self.write(Kind::REFUND, 1, spent, Some(sealing), &plaintext)
     }
 
-    /// Asks for the next grant, under the one with that serial; 0 leaves the limit to the bank.
+    /// Signs a request for the grant after `serial`. A `limit` of 0 lets the bank choose.
     pub fn ask(&mut self, serial: u16, limit: u64) -> Made {
         let (serial, limit) = (Serial(serial + 1), amount(limit));
         let plaintext = Plaintext::GrantRequest(GrantRequest { serial, limit });
         self.write(Kind::GRANT_REQUEST, serial.0 - 1, Amount::ZERO, None, &plaintext)
     }
 
-    /// What this payee says to the payer's bank about an entry.
+    /// Signs this payee's receipt for an entry, addressed to the payer's bank.
     pub fn receipt(&self, made: &Made, verdict: PayeeVerdict) -> Vec<u8> {
         let statement = Statement { entry: made.id, verdict, freezes_epoch: 0, checkpoint: 0 };
         let Payee { author, sealing } = self.into();

@@ -7,23 +7,23 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
-/// The device.
+/// Name of the device binary.
 const HUNDI: &str = "hundi";
-/// The bank's gateway.
+/// Name of the bank gateway binary.
 const GATEWAY: &str = "hundi-gateway";
-/// The binary for the playground and the demo.
+/// Name of the binary for the playground and the demo.
 const TOWN: &str = "hundi-town";
-/// The binary that implements every `hundi-testnet` command.
+/// Name of the binary that implements every `hundi-testnet` command.
 const JUDGES: &str = "hundi-judges";
 
-/// Why the binaries cannot be used.
+/// Error returned when a binary cannot be located or built.
 #[derive(Debug)]
 pub enum FindError {
-    /// This program does not know where it is itself.
+    /// The path of the current executable cannot be determined.
     Here(std::io::Error),
-    /// A binary is not beside this executable.
+    /// A binary is not in this executable's directory.
     Missing(PathBuf),
-    /// Cargo could not be run, or could not build them.
+    /// Cargo could not be run, or the build failed.
     Build(String),
 }
 
@@ -42,22 +42,22 @@ impl fmt::Display for FindError {
 
 impl std::error::Error for FindError {}
 
-/// The real programs.
+/// Paths of the binaries under test.
 #[derive(Clone, Debug)]
 pub struct Binaries {
-    /// The device: `hundi`.
+    /// Path of the device binary, `hundi`.
     pub hundi: PathBuf,
-    /// The bank's gateway: `hundi-gateway`.
+    /// Path of the bank gateway binary, `hundi-gateway`.
     pub gateway: PathBuf,
 }
 
 impl Binaries {
-    /// Finds the binaries; when cargo runs this program it brings them up to date first.
+    /// Locates the binaries. When run under Cargo, rebuilds them first if necessary.
     ///
     /// # Errors
     /// See [`FindError`].
     pub fn find() -> Result<Self, FindError> {
-        // Once is enough: tests that begin together would wait for each other's cargo.
+        // Build only once per process, or concurrent tests would queue on Cargo's lock.
         static IS_BUILT: Mutex<bool> = Mutex::new(false);
         let mut is_built = IS_BUILT.lock().unwrap_or_else(PoisonError::into_inner);
         if !*is_built {
@@ -92,7 +92,7 @@ pub fn judge_of(command: &OsStr) -> Result<PathBuf, FindError> {
 /// Returns the path of `hundi-judges`.
 ///
 /// # Errors
-/// When it is missing, or this program does not know where it is itself.
+/// Fails if the binary is missing, or the current executable cannot be located.
 pub fn judges() -> Result<PathBuf, FindError> {
     beside(JUDGES)
 }
@@ -103,16 +103,17 @@ fn beside(name: &str) -> Result<PathBuf, FindError> {
     if path.is_file() { Ok(path) } else { Err(FindError::Missing(path)) }
 }
 
-/// The folder of the page for phones, which a gateway finds there.
+/// Returns the directory of the built web wallet, next to the binaries, where a gateway looks for
+/// it.
 ///
 /// # Errors
-/// When this program does not know where it is itself.
+/// Fails if the current executable cannot be located.
 pub fn page() -> Result<PathBuf, FindError> {
     let here = std::env::current_exe().map_err(FindError::Here)?;
     Ok(binaries_dir(&here).join("page"))
 }
 
-/// Where tools are that only tests use.
+/// Returns the directory of test-only tools.
 ///
 /// # Errors
 /// As for [`page`].
@@ -122,7 +123,7 @@ pub fn tools() -> Result<PathBuf, FindError> {
     Ok(target.join("tools"))
 }
 
-/// Where that is compiled: one place for all profiles of these programs.
+/// Returns the web wallet's build directory, which all Cargo profiles share.
 ///
 /// # Errors
 /// As for [`page`].
@@ -132,7 +133,8 @@ pub fn page_build() -> Result<PathBuf, FindError> {
     Ok(target.join("page-build"))
 }
 
-/// The directory of binaries that an executable belongs to: test binaries live one level deeper.
+/// Returns the directory of the binaries that belong with `executable`. Test executables are one
+/// level deeper, in `deps`.
 fn binaries_dir(executable: &Path) -> PathBuf {
     let dir = executable.parent().unwrap_or(Path::new("."));
     match dir.parent() {
@@ -141,10 +143,10 @@ fn binaries_dir(executable: &Path) -> PathBuf {
     }
 }
 
-/// If cargo runs this program: has it bring others up to date, in the profile and directory of this executable.
-/// Nothing is compiled when they are; cargo's progress goes to standard error.
+/// When run under Cargo, builds `programs` with this executable's profile and target directory.
+/// Cargo's progress goes to standard error.
 fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
-    // The test runner has built them, and nextest would otherwise start Cargo for every test.
+    // Skip the build if the test runner has done it, or nextest would start Cargo for every test.
     let cargo =
         std::env::var_os("CARGO").filter(|_| std::env::var_os("HUNDI_PROGRAMS_BUILT").is_none());
     let Some(cargo) = cargo else { return Ok(()) };
@@ -162,7 +164,8 @@ fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
 
 fn building(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
     let mut command = Command::new(cargo);
-    // Of the whole workspace: a part of it would have other features and compile much of it again.
+    // Select the whole workspace: a subset would resolve different features and trigger
+    // recompilation.
     command.args(["build", "--workspace", "--manifest-path"]);
     command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.toml"));
     command.args(programs.iter().flat_map(|name| ["--bin", name]));
@@ -184,8 +187,9 @@ fn remove_package_variables(command: &mut Command, inherited: impl IntoIterator<
     }
 }
 
-/// Whether cargo sets this variable for what it runs, to tell it of its package. Some crates (`ring`) are built again
-/// when these change, and with them all that stands on them: minutes, here and again in the cargo that runs us.
+/// Returns whether `variable` is one of Cargo's per-package environment variables. Passing these to
+/// a nested Cargo would rebuild `ring` and all its dependants, which takes minutes, and then again
+/// in the outer Cargo.
 fn is_of_a_package(variable: &OsStr) -> bool {
     let name = variable.to_string_lossy();
     name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") || name == "OUT_DIR"

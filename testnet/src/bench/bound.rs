@@ -1,22 +1,23 @@
-//! The least that any protocol has to say, from the number of differences that are possible, and
-//! the integer logarithm that it takes.
+//! Information-theoretic lower bound on sync traffic, and the fixed-point logarithm used to compute
+//! it.
 //!
-//! Which d of n authors differ is one of C(n, d) possibilities; of those d, which differ in which
-//! way is one of d! / (k₁! k₂! …) for the numbers kᵢ of the mix; and each that differs on one side
-//! only does so on one of two sides. The logarithm of their product to base 2 is a number of bits
-//! that no protocol can stay below on average. The content of the items is not in it: it travels
-//! as items.
+//! There are C(n, d) ways to choose which d of n authors differ, and d! / (k₁! k₂! …) ways to
+//! assign them to the kinds of difference, where kᵢ is the count of each kind. Each one-sided
+//! difference can also be on either node. The base-2 logarithm of the product is the minimum
+//! average number of bits that any protocol must send. The bound excludes the contents of the
+//! missing items.
 
 use super::difference::{Kind, Mix};
 use std::collections::BTreeMap;
 
-/// Fractional bits of [`log2`].
+/// Number of fractional bits in the result of [`log2`].
 pub const LOG2_BITS: u32 = 20;
 
-/// The logarithm of `x` to base 2 in units of 2⁻²⁰, rounded down; of 0, 0.
+/// Returns the base-2 logarithm of `x` in units of 2⁻²⁰, rounded down, or 0 if `x` is 0.
 pub fn log2(x: u64) -> u64 {
     let Some(whole) = x.checked_ilog2() else { return 0 };
-    // The mantissa in [1, 2) with 63 fractional bits; squaring it gives one bit at a time.
+    // The mantissa is in [1, 2) with 63 fractional bits. Each squaring yields one bit of the
+    // result.
     let mut mantissa = x << (63 - whole);
     let mut log = u64::from(whole);
     for _ in 0..LOG2_BITS {
@@ -28,7 +29,8 @@ pub fn log2(x: u64) -> u64 {
     log
 }
 
-/// Bytes that the differences of that kind take at least, rounded up.
+/// Returns the minimum number of bytes, rounded up, needed to identify `difference` differing
+/// authors out of `authors`.
 pub fn minimum_bytes(authors: u64, difference: u64, mix: Mix) -> u64 {
     let mut kinds: BTreeMap<Kind, u64> = BTreeMap::new();
     for at in 0..usize::try_from(difference).unwrap_or(usize::MAX) {
@@ -66,11 +68,12 @@ mod tests {
     #[test]
     fn the_minimum_is_that_of_small_cases() {
         assert_eq!(minimum_bytes(100_000, 0, Mix::Mixed), 0);
-        // One of 256, on one of two sides: 9 bits.
+        // One of 256 authors (8 bits), on either side (1 bit): 9 bits.
         assert_eq!(minimum_bytes(256, 1, Mix::One), 2);
-        // C(100 000, 10) is 144.3 bits, and 10 sides.
+        // C(100 000, 10) needs 144.3 bits, plus 10 bits for the sides.
         assert_eq!(minimum_bytes(100_000, 10, Mix::Three), 20);
-        // The same, 10! / (5! 3! 2!) = 2 520 ways (11.3 bits), and 5 sides.
+        // 144.3 bits, plus 11.3 bits for 10! / (5! 3! 2!) = 2 520 assignments, plus 5 bits for the
+        // sides.
         assert_eq!(minimum_bytes(100_000, 10, Mix::Mixed), 21);
     }
 }

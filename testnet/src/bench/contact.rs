@@ -1,8 +1,7 @@
-//! One contact of two nodes: sync sessions of the ledger on a link that counts every byte. The
-//! only file of the bench that knows how a session is driven.
+//! Simulates one contact (a sync session) between two nodes, over a link that counts every byte.
 //!
-//! The link carries whole messages, each behind its length. What a side says at one moment arrives
-//! together, one trip later, and both directions share the budget of a contact that is cut.
+//! The link carries length-prefixed messages. Messages sent at the same time arrive together, one
+//! trip later. If the contact has a byte budget, both directions share it.
 
 use super::measure::{LENGTH_BYTES, Meter, Sample, thread_ns};
 use super::world::Node;
@@ -11,18 +10,18 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
 use std::collections::VecDeque;
 
-/// What the initiator knows of the peer's core before it opens.
+/// The initiator's knowledge of the peer's replicated records before the session opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
-    /// Nothing.
+    /// The initiator has no information about the peer.
     Blind,
-    /// A value of the peer's core under a salt that it advertises, as nodes do on Bluetooth: whether
-    /// the cores differ.
+    /// The peer has advertised a salted fingerprint, as on Bluetooth, so the initiator knows
+    /// whether their records differ.
     Advertised,
 }
 
 impl Opening {
-    /// The name in tables.
+    /// Returns the label used in report tables.
     pub fn name(self) -> &'static str {
         match self {
             Opening::Blind => "blind",
@@ -34,7 +33,7 @@ impl Opening {
         let advertised = |node: &Node| node.replica.fingerprint(&[7; 32]);
         let differs = advertised(&nodes[0]) != advertised(&nodes[1]);
         Config {
-            // A session that sends everything that the peer lacks.
+            // Lift the item limit, so that one session sends everything the peer lacks.
             others_items_max: usize::MAX,
             differs: self == Opening::Advertised && side == 0 && differs,
             ..Config::default()
@@ -42,33 +41,33 @@ impl Opening {
     }
 }
 
-/// Trips after which a contact is given up: far more than any session takes.
+/// Number of one-way trips after which a contact fails. Far more than any session needs.
 const TRIPS_MAX: u64 = 1_000;
 
-/// What became of one contact.
+/// Result of one contact (sync session) between two nodes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Contact {
-    /// What it cost.
+    /// Traffic, CPU time and memory used.
     pub cost: Sample,
-    /// Items that arrived and were new.
+    /// Number of received items that were new to the receiver.
     pub new_items: u64,
-    /// Whether both sides said at the end that they are in sync.
+    /// Whether both nodes reported being in sync at the end.
     pub in_sync: bool,
-    /// Whether the budget ended it.
+    /// Whether the contact was cut off because its byte budget ran out.
     pub cut: bool,
 }
 
-/// What is on the link.
+/// A message in flight on the link.
 enum Sent {
     Message(Vec<u8>),
-    /// Read from the sender's store only when the link has room.
+    /// An item, read from the sender's store only at delivery.
     Item(Key),
 }
 
 struct Link<'nodes> {
     nodes: &'nodes mut [Node; 2],
     sessions: [Session; 2],
-    /// What each side has said and the other has not heard.
+    /// Messages sent but not yet delivered, indexed by sender.
     flying: [VecDeque<Sent>; 2],
     done: [Option<bool>; 2],
     budget: u64,
@@ -76,11 +75,11 @@ struct Link<'nodes> {
     apply_ns: [u64; 2],
 }
 
-/// Runs one contact; the first node initiates. `budget` is how many bytes the link carries in both
-/// directions together before it is cut, in the middle of a message if need be.
+/// Runs one sync session, initiated by the first node. The link is cut after `budget` bytes in both
+/// directions combined, possibly in the middle of a message.
 ///
 /// # Errors
-/// When a session refuses what its peer says, or an item does not verify.
+/// Fails if a session rejects a message or an item fails verification.
 pub fn meet(
     nodes: &mut [Node; 2],
     handshake: &[u8; 32],
@@ -126,7 +125,7 @@ impl Link<'_> {
                 return Ok(());
             }
             let mut arriving = std::mem::take(&mut self.flying);
-            // Message by message from both sides, as two directions of one link share it.
+            // Alternate between the senders, because both directions share the byte budget.
             while arriving.iter().any(|queue| !queue.is_empty()) {
                 for (side, queue) in arriving.iter_mut().enumerate() {
                     let Some(sent) = queue.pop_front() else { continue };
@@ -143,7 +142,7 @@ impl Link<'_> {
         Err(anyhow!("a contact takes more than {TRIPS_MAX} trips"))
     }
 
-    /// Has one message arrive. Returns whether the link still stands.
+    /// Delivers one message. Returns `false` if the byte budget ran out first.
     fn deliver(&mut self, from: usize, sent: Sent, trip: u64) -> Result<bool> {
         let bytes = match sent {
             Sent::Message(bytes) => bytes,
@@ -198,7 +197,7 @@ impl Link<'_> {
     }
 }
 
-/// What of a session's outputs is on its way out of it.
+/// Returns the heap size of a session's outputs, which is excluded from the session's memory.
 fn bytes_of(outs: &Vec<Out>) -> usize {
     let inside = outs.iter().map(|out| match out {
         Out::Send(bytes) | Out::Received(bytes) => bytes.capacity(),
@@ -244,7 +243,7 @@ mod tests {
             assert_eq!(told.cost.total(), budget);
             whole = Some((pair, difference));
         }
-        // What the cut contacts left over comes with the next one.
+        // The next contact transfers the items that the truncated contact missed.
         let (mut pair, difference) = whole.unwrap();
         let told = meet(&mut pair.nodes, &[2; 32], Opening::Blind, None).unwrap();
         assert!(told.in_sync && told.cost.missing() <= difference.bytes().iter().sum());

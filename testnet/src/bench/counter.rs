@@ -1,6 +1,6 @@
-//! How many payments a bank's counter takes over HTTP: customers who have logged in pay each other, over 64 connections that
-//! each wait for their answer, which is there once the payment is durable. Beside it stands how many transfers the books alone
-//! decide in a second, and what a call costs with ten times the customers.
+//! Benchmarks payment throughput of the customer HTTP API (`bench counter`). Logged-in customers
+//! pay each other over 64 connections, each waiting until its payment is durable. Also measures the
+//! in-memory ledger alone, and the latency with ten times as many customers.
 
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
@@ -22,23 +22,26 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// Connections that wait for an answer at once.
+/// Number of concurrent HTTP connections.
 const CONNECTIONS: usize = 64;
-/// Customers, and by how many times more there are in the second part; fewer where everything is small.
+/// Number of customers in the first phase.
 const CUSTOMERS: usize = 1_000;
+/// Number of customers in the first phase with `--quick`.
 const QUICK: usize = 64;
+/// Factor by which the number of customers grows for the second phase.
 const TIMES: usize = 10;
-/// What everybody begins with: more than anybody pays.
+/// Opening balance of each account, in minor units. Large enough never to run out.
 const FUND_MINOR: u64 = 1_000_000_000;
-/// What is to hold.
+/// Throughput target, in payments per second.
 const PER_S: u64 = 5_000;
 const P95_MS: u64 = 50;
-/// Percent by which a call may cost more with ten times the customers: as much as two runs differ.
+/// Maximum median latency with ten times the customers, in percent of the baseline. Allows for
+/// run-to-run noise.
 const GROWTH_PERCENT: u64 = 130;
-/// Percent by which the gateway's memory may grow between the first tenth of a run and its end.
+/// Maximum gateway memory at the end of a phase, in percent of that after its first tenth.
 const MEMORY_PERCENT: u64 = 125;
 
-/// Options of the bench.
+/// Options for the customer API benchmark.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct CounterArgs {
     /// Duration of each phase, in seconds.
@@ -52,7 +55,7 @@ pub struct CounterArgs {
     pub json: bool,
 }
 
-/// What one part came to.
+/// Throughput, latency and memory growth measured in one phase.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Part {
     pub(super) count: u64,
@@ -62,10 +65,10 @@ pub(super) struct Part {
     memory_percent: u64,
 }
 
-/// Measures.
+/// Runs the customer API benchmark.
 ///
 /// # Errors
-/// When the gateway does not do its part, or a person interrupts.
+/// Fails if the gateway returns an error, or on interruption.
 pub fn run(args: &CounterArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let (dir, customers) = (tempfile::tempdir()?, if args.quick { QUICK } else { CUSTOMERS });
@@ -78,7 +81,8 @@ pub fn run(args: &CounterArgs) -> Result<Report> {
     let few = pay(gateway, people.1, &logins, lasts, "few")?;
     welcome(gateway.client(), people.1, &mut logins, customers * TIMES)?;
     let many = pay(gateway, people.1, &logins, lasts, "many")?;
-    // Before and after, since the gateway has also more behind it by then, and a machine is not equally fast for minutes.
+    // Repeat the baseline afterwards, because the gateway's history grows and the machine's speed
+    // drifts.
     let again = pay(gateway, people.1, &logins[..customers], lasts, "few again")?;
     let growth_percent = many.p50_us * 200 / (few.p50_us + again.p50_us).max(1);
     let engine_per_s = decide(customers, if args.quick { 2_000 } else { 200_000 })?;
@@ -104,7 +108,7 @@ pub fn run(args: &CounterArgs) -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
 }
 
-/// A number of thousandths as a decimal.
+/// Converts a count of thousandths to a JSON decimal number.
 pub(super) fn thousandths(number: u64) -> Value {
     let text = hundi_decimal::format(number, 3);
     text.parse::<serde_json::Number>().map_or(Value::Null, Value::Number)
@@ -114,18 +118,18 @@ pub(super) fn hundredths(number: u64) -> Value {
     thousandths(number * 10)
 }
 
-/// A gateway with an address for people.
+/// Creates a bank and starts its gateway. Returns the process and its public HTTP address.
 pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let binary = &Binaries::find()?.gateway;
     init(binary, dir, home, "")?;
     start(binary, dir, home)
 }
 
-/// Creates a bank with further `settings`.
+/// Creates a bank, and appends `settings` to its `gateway.toml`.
 pub(super) fn init(binary: &Path, dir: &Path, home: &Path, settings: &str) -> Result<()> {
     let init = ["init", "--network", "counter", "--bank", "1", "--name", "Bank"];
     let _made: Value = run_json(binary, home, &init)?;
-    // Nobody opens the page here.
+    // Stub files suffice, because no browser loads the web wallet here.
     let page = dir.join("page");
     std::fs::create_dir(&page)?;
     for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
@@ -136,7 +140,7 @@ pub(super) fn init(binary: &Path, dir: &Path, home: &Path, settings: &str) -> Re
     Ok(std::fs::write(&file, format!("{before}\npeople_page = {page:?}\n{settings}"))?)
 }
 
-/// Starts the gateway that [`open`] has set up.
+/// Starts the gateway of an existing bank. Returns the process and its public HTTP address.
 pub(super) fn start(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let people = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
     let at = people.to_string();
@@ -146,27 +150,28 @@ pub(super) fn start(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, 
     Ok((gateway, people))
 }
 
-/// Somebody who pays.
+/// A logged-in customer's account and bearer token.
 #[derive(Clone, Debug)]
 pub(super) struct Login {
     pub(super) account: String,
     pub(super) token: String,
 }
 
-/// What the keys of a customer's phone follow from.
+/// Returns the key seed of the given customer's phone.
 pub(super) fn seed(number: usize) -> [u8; 32] {
     let mut seed = [7; 32];
     seed[8..16].copy_from_slice(&(number as u64).to_le_bytes());
     seed
 }
 
-/// That customer, at the bank with that status.
+/// Returns the test identity of customer `number`, at the bank whose `/v1/status` response is
+/// `status`.
 pub(super) fn person(status: &Value, number: usize) -> Result<Person> {
     let text = |name: &str| status[name].as_str().unwrap_or_default();
     Ok(Person::of_seed(text("network").parse()?, text("sealing_key").parse()?, seed(number)))
 }
 
-/// Opens accounts until there are so many, with money on them, and logs their holders in.
+/// Creates, funds and logs in customers until `logins` has `until` elements.
 pub(super) fn welcome(
     bank: &Client,
     people: SocketAddr,
@@ -212,7 +217,7 @@ pub(super) fn welcome(
     Ok(())
 }
 
-/// Has everybody pay the next one, in turn, until the time is over.
+/// Sends payments from each customer to the next, round-robin, for `duration`.
 pub(super) fn pay(
     gateway: &Process,
     people: SocketAddr,
@@ -264,7 +269,7 @@ pub(super) fn pay(
     })
 }
 
-/// A connection that is kept: as little work as possible, since the gateway has the same processors.
+/// A minimal keep-alive HTTP client, which leaves as much CPU time as possible to the gateway.
 pub(super) struct Connection {
     reader: BufReader<TcpStream>,
     address: SocketAddr,
@@ -277,7 +282,7 @@ impl Connection {
         Ok(Self { reader: BufReader::new(stream), address })
     }
 
-    /// The body of the answer to a request that is to succeed.
+    /// Sends a POST request and returns the response body. Fails unless the status is 200.
     pub(super) fn post(
         &mut self,
         path: &str,
@@ -328,7 +333,7 @@ impl Connection {
     }
 }
 
-/// Transfers that the books decide in a second, without a disk and without HTTP.
+/// Measures transfers per second of the in-memory ledger alone, without disk or HTTP.
 fn decide(customers: usize, transfers: usize) -> Result<u64> {
     let bank = hundi_people::Bank::new(BANK, [1, 2, 3, 4]);
     let (network, keys) = (hundi_people::network("counter", 0, 3_600, &[bank]), bank.keys());
@@ -344,7 +349,7 @@ fn decide(customers: usize, transfers: usize) -> Result<u64> {
         call += 1;
         let mut entropy = [0; 32];
         entropy[..8].copy_from_slice(&call.to_le_bytes());
-        // Nobody stores them here.
+        // Discard the outputs: this measurement excludes persistence.
         drop(books.handle(1_000, entropy, input, &keys)?);
         Ok(())
     };

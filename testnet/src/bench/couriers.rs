@@ -1,4 +1,5 @@
-//! How many couriers a village with a box needs: whole pages, a whole box and a whole bank, in the simulator.
+//! Simulates how many couriers (phones that carry data to the bank) an offline village with a hub
+//! (box) needs. Runs the real wallet, hub and bank code in the simulator.
 
 use super::OutputArgs;
 use super::drawing::{self, Panel, Scale};
@@ -17,7 +18,8 @@ use std::time::Instant;
 const PEOPLE: u32 = 12;
 const DAYS: u64 = 7;
 const COURIERS: [u32; 4] = [1, 2, 3, 4];
-/// What everybody has, and what a bank may set for a village; each with its name and colour.
+/// The default village limits and higher ones that a bank may configure, each with its plot label
+/// and colour.
 const VILLAGES: [(Village, &str, &str); 2] = [
     (Village { payments: 10, days: 3 }, "10 in 3 days", "#a12a1c"),
     (Village { payments: 30, days: 7 }, "30 in 7 days", "#0b6e4f"),
@@ -34,13 +36,13 @@ const COLUMNS: [&str; 9] = [
     "known_min/1 as 95 %",
 ];
 
-/// Options of the bench.
+/// Options for the courier benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct CouriersArgs {
     /// Number of simulated weeks per row, each with its own seed.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub seeds: u64,
-    /// Where the results go.
+    /// Output format and files.
     #[command(flatten)]
     pub output: OutputArgs,
 }
@@ -51,16 +53,16 @@ struct Row {
     village: Village,
     wanted: u64,
     unpaid_per_1000: u64,
-    /// Minutes for half of the payments, and for 95 of 100.
+    /// Median and 95th percentile of the time to settlement, in minutes.
     settled_min: [u64; 2],
     known_min: [u64; 2],
     never_settled: u64,
 }
 
-/// Measures every row.
+/// Simulates every combination of village limits and courier count.
 ///
 /// # Errors
-/// When something is violated, or a person interrupts.
+/// Fails if an invariant is violated, or on interruption.
 pub fn run(args: &CouriersArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let (mut rows, mut expectations) = (Vec::new(), Expectations::default());

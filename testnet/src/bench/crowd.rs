@@ -1,5 +1,6 @@
-//! What it costs a gateway that many listen: followers of their accounts, phones that keep their links, and a reader of the whole
-//! feed who does not read. Each figure stands beside the same one without them.
+//! Benchmarks a gateway with many connected clients: event subscribers (followers), phones with
+//! open WebSocket links, and a stalled reader of the full event feed. Each figure is compared with
+//! a baseline without those clients.
 
 mod phones;
 
@@ -29,21 +30,22 @@ use tokio_tungstenite::tungstenite::handshake::client::Request;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Message};
 
-/// Phones, followers, and events that the slow reader falls behind; and the same where everything is small.
+/// Numbers of phones, event subscribers and unread events in a full run.
 const MANY: [usize; 3] = [10_000, 1_000, 1_000_000];
 const QUICK: [usize; 3] = [400, 20, 500];
-/// Payments of which one is answered after the other.
+/// Number of sequential payments in a latency measurement.
 const SINGLY: usize = 300;
-/// Payments by phone, of which each is waited for at its payee.
+/// Number of phone payments whose delivery to the payee is timed.
 const TOLD: usize = 3;
-/// Between two questions of all open wallets together, at the pace that the gateway asks of them.
+/// Interval between polling requests from all open wallets combined, at the rate that the gateway
+/// prescribes.
 const ASK_EVERY: Duration = Duration::from_micros(2_500);
-/// Percent of what it is without them: as much as two runs differ.
+/// Maximum cost under load, in percent of the baseline. Allows for run-to-run noise.
 const SLOWER_PERCENT: u64 = 130;
 const PAID: &str = "payment.settled";
 const PHONE_KB: u64 = 64;
 
-/// Options of the bench.
+/// Options for the connected-clients benchmark.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct CrowdArgs {
     /// Duration of each phase, in seconds.
@@ -57,7 +59,7 @@ pub struct CrowdArgs {
     pub json: bool,
 }
 
-/// A bank whose customers have all logged in.
+/// Benchmark state: a running gateway, its logged-in customers and the results so far.
 struct Bench {
     gateway: Process,
     people: SocketAddr,
@@ -66,14 +68,14 @@ struct Bench {
     runtime: Runtime,
     facts: serde_json::Map<String, Value>,
     expectations: Expectations,
-    /// Whether times and memory are judged.
+    /// Whether the time and memory targets are checked. False with `--quick`.
     is_whole: bool,
 }
 
-/// Measures.
+/// Runs the connected-clients benchmark.
 ///
 /// # Errors
-/// When the gateway does not do its part, or a person interrupts.
+/// Fails if the gateway returns an error, or on interruption.
 pub fn run(args: &CrowdArgs) -> Result<Report> {
     let [phones, followers, events] = if args.quick { QUICK } else { MANY };
     let files = hundi_node::serve::open_files();
@@ -110,7 +112,7 @@ pub fn run(args: &CrowdArgs) -> Result<Report> {
     })
 }
 
-/// Sockets that say little take little room.
+/// Returns a WebSocket configuration with small buffers, to save memory on low-traffic sockets.
 fn small() -> Option<WebSocketConfig> {
     Some(WebSocketConfig::default().read_buffer_size(2_048).write_buffer_size(0))
 }
@@ -122,8 +124,8 @@ fn following(address: SocketAddr, token: &str, after: &str) -> Result<Request> {
     Ok(request)
 }
 
-/// Runs `pay` while each customer follows their account. Also returns the number of payment events
-/// received, after waiting for two per payment.
+/// Runs `pay` while each customer is subscribed to their account's events. Also returns the number
+/// of payment events received, after waiting for two per payment.
 pub(super) fn with_followers(
     runtime: &Runtime,
     people: SocketAddr,
@@ -165,7 +167,8 @@ impl Bench {
         self.facts.insert(name.to_owned(), value.into());
     }
 
-    /// Notes how many times as much something is as without the crowd.
+    /// Records the ratio of a measurement under load to its baseline, and checks it against the
+    /// target.
     fn compare(&mut self, name: &str, with: u64, without: u64) {
         let percent = with * 100 / without.max(1);
         self.note(&format!("{name}_ratio"), hundredths(percent));
@@ -174,7 +177,7 @@ impl Bench {
         }
     }
 
-    /// The median time of a payment that has the gateway to itself, microseconds.
+    /// Returns the median latency of sequential payments, in microseconds.
     fn singly(&self, part: &str) -> Result<u64> {
         let (mut connection, mut times) = (Connection::open(self.people)?, Vec::new());
         let body = json!({ "to": self.logins[1].account, "amount_minor": 1 }).to_string();
@@ -193,7 +196,7 @@ impl Bench {
         Ok(times[SINGLY / 2])
     }
 
-    /// Has wallets ask for their payments in turn, until it is `over`.
+    /// Polls the payment history for each wallet in turn, until `stop` is set.
     fn ask(&self, status: &Value, over: &AtomicBool) -> Result<()> {
         let (mut connection, origin) =
             (Connection::open(self.people)?, format!("http://{}", self.people));
@@ -219,7 +222,8 @@ impl Bench {
             &json!({ "author": payer.author.to_string(), "limit_minor": 100_000 }),
         )?;
         let mut phones = self.runtime.block_on(Phones::new(self.people))?;
-        // The first to come has long been passed by all others. The last one hands its payments in.
+        // The payee is the phone that connected first, so it is the oldest link. The newest phone
+        // submits the payments.
         let mut pay_first = |phones: &mut Phones| -> Result<u64> {
             let once = |_| self.runtime.block_on(phones.pay_first(payer.pay(&payee, 1)));
             let mut times = (0..TOLD).map(once).collect::<Result<Vec<_>>>()?;
@@ -239,7 +243,7 @@ impl Bench {
                 pays.join().ok().context("the payer broke down")?
             })
         };
-        // Phones that have just come have their sessions most often.
+        // Measure twice, because newly connected phones sync more often than long-connected ones.
         let (arrived, held) = (beside(&mut phones, "arrived")?, beside(&mut phones, "held")?);
         let (asked, told) = thread::scope(|scope| -> Result<_> {
             let asks = scope.spawn(|| self.ask(&status, &over));
@@ -266,7 +270,8 @@ impl Bench {
         Ok(())
     }
 
-    /// Everybody who pays follows the own account, so each payment is told twice.
+    /// Measures throughput while every customer is subscribed to their own account, so that each
+    /// payment yields two events.
     fn followers(&mut self, count: usize) -> Result<()> {
         let pay = |part| pay(&self.gateway, self.people, &self.logins[..count], self.lasts, part);
         let before = pay("before")?;
@@ -281,7 +286,8 @@ impl Bench {
         Ok(())
     }
 
-    /// The bank's main system reads nothing while so many events happen, and then all of them.
+    /// Measures gateway memory while a subscriber to the full feed stalls for `events` events and
+    /// then catches up.
     fn slow_reader(&mut self, events: u64) -> Result<()> {
         let bank = self.gateway.client();
         let key: Value =

@@ -1,6 +1,6 @@
-//! Differences: what one of two nodes holds and the other lacks, made on top of a world that both
-//! share. The next difference is made on top of what the last contact left, as on a phone: only
-//! after some of them do both nodes start again from the world.
+//! Makes two nodes diverge from a shared data set, by giving each node items that the other lacks.
+//! As on a real phone, each difference builds on the state left by the previous sync. The nodes are
+//! reset only after several rounds.
 
 use super::world::{Node, Piece, World, Writer};
 use anyhow::{Result, bail};
@@ -10,20 +10,20 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// In which way differing authors differ.
+/// The kinds of difference between two nodes' copies of an author's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mix {
-    /// Half have one entry on each side that the other side lacks, a quarter is absent on one
-    /// side, a quarter has five entries more on one side.
+    /// Half of the differing authors have one extra entry on each node, a quarter are absent from
+    /// one node, and a quarter have five extra entries on one node.
     Mixed,
-    /// One entry is missing on one side.
+    /// One node lacks one entry of each differing author.
     One,
-    /// Three entries are missing on one side.
+    /// One node lacks three entries of each differing author.
     Three,
 }
 
 impl Mix {
-    /// The name in tables.
+    /// Returns the label used in report tables.
     pub fn name(self) -> &'static str {
         match self {
             Mix::Mixed => "mixed",
@@ -32,7 +32,7 @@ impl Mix {
         }
     }
 
-    /// How the differing author with that place differs.
+    /// Returns the kind of difference for the differing author at index `at`.
     pub(super) fn kind(self, at: usize) -> Kind {
         match (self, at % 4) {
             (Mix::One, _) => Kind::More(1),
@@ -44,7 +44,7 @@ impl Mix {
     }
 }
 
-/// How one author differs.
+/// The way in which one author's log differs between the two nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Both,
@@ -52,17 +52,17 @@ pub(super) enum Kind {
     More(u32),
 }
 
-/// Which authors differ.
+/// Strategy for choosing the authors whose logs differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Placement {
-    /// Any; what differs is as old as what the author has signed otherwise.
+    /// Random authors. The extra entries are about as old as the author's other entries.
     Scattered,
-    /// Those with the newest entries; what differs is newer than everything else.
+    /// The most recently active authors. The extra entries are newer than all others.
     Recent,
 }
 
 impl Placement {
-    /// The name in tables.
+    /// Returns the label used in report tables.
     pub fn name(self) -> &'static str {
         match self {
             Placement::Scattered => "scattered",
@@ -71,49 +71,50 @@ impl Placement {
     }
 }
 
-/// What each of two nodes holds that the other lacks.
+/// The items that only one of two nodes holds.
 #[derive(Debug, Default)]
 pub struct Difference {
-    /// By the side that holds it, in an order in which it can be taken.
+    /// Each node's exclusive items, in a valid order for applying them.
     pub only: [Vec<Piece>; 2],
 }
 
 impl Difference {
-    /// Canonical bytes of the items that each side holds alone.
+    /// Returns the encoded size of each node's exclusive items, in bytes.
     pub fn bytes(&self) -> [u64; 2] {
         [0, 1].map(|side| self.only[side].iter().map(|piece| piece.bytes.len() as u64).sum())
     }
 }
 
-/// Two nodes that share a world.
+/// Two nodes that start from the same generated data set.
 #[derive(Debug)]
 pub struct Pair<'world> {
     world: &'world World,
-    /// Initiator and responder.
+    /// The initiator and the responder.
     pub nodes: [Node; 2],
-    /// Where the logs that have grown since end.
+    /// Current heads of the logs that have grown since the start, by author index.
     grown: BTreeMap<usize, Writer>,
     added: u64,
     newest: u32,
 }
 
 impl<'world> Pair<'world> {
-    /// Two nodes that hold the whole world.
+    /// Creates two nodes that each hold the whole data set.
     pub fn new(world: &'world World) -> Self {
         Self::of(world, world.base.clone())
     }
 
-    /// The same, with the world's own node as one of the two.
+    /// Creates a pair from `base` and one clone of it, which saves a copy compared with
+    /// [`Pair::new`].
     pub fn of(world: &'world World, base: Node) -> Self {
         let nodes = [base.clone(), base];
         let newest = world.newest();
         Self { world, nodes, grown: BTreeMap::new(), added: 0, newest }
     }
 
-    /// Makes `authors` of them differ.
+    /// Makes the two nodes differ in `authors` authors.
     ///
     /// # Errors
-    /// When an item is not taken by the node that is to hold it.
+    /// Fails if a node does not store a generated item.
     pub fn differ(
         &mut self,
         mix: Mix,
@@ -132,7 +133,7 @@ impl<'world> Pair<'world> {
                     self.append(placement, number, 1 - side, &mut difference)?;
                 }
                 Kind::More(entries) => {
-                    // Without other kinds beside it, every second author is on the other side.
+                    // With only one kind of difference, alternate the side for each author.
                     let side = if mix == Mix::Mixed { side } else { at % 2 };
                     for _ in 0..entries {
                         self.append(placement, number, side, &mut difference)?;
@@ -233,8 +234,8 @@ mod tests {
         for placement in [Placement::Scattered, Placement::Recent] {
             let mut pair = Pair::new(&world);
             let difference = pair.differ(Mix::Mixed, placement, 16, &mut dice).unwrap();
-            // Of 16: 8 on both sides (one each), 4 absent (4 items), 4 with five entries more;
-            // the sides take turns.
+            // Of the 16 authors, 8 have one extra entry on each side, 4 are absent from one side (4
+            // items each), and 4 have five extra entries. The sides alternate.
             assert_eq!(difference.only.each_ref().map(Vec::len), [8 + 2 * 4 + 2 * 5; 2]);
             let [a, b] = &pair.nodes;
             assert_ne!(a.replica.digest(), b.replica.digest());

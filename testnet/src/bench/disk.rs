@@ -1,10 +1,9 @@
-//! A device whose store is larger than what should be in memory: a million entries of a hundred
-//! thousand authors. It is opened as the daemon opens it, takes entries, and meets a copy of
-//! itself; what counts is how long that takes and what is in memory meanwhile.
+//! Benchmarks a device whose store is too large for memory: a million log entries from a hundred
+//! thousand authors. Measures time and memory while the device opens the store as the daemon does,
+//! applies new entries, and syncs with a copy of itself.
 //!
-//! `device` fills, opens and drives it; `meeting` is the contact. Opening is measured by the
-//! clock on the wall; rates are by the thread's own processor time, and singly verified
-//! signatures, which applying is compared with, take turns with it in the same run.
+//! Startup is measured in wall-clock time, and rates in thread CPU time. The apply rate is compared
+//! with verifying signatures one at a time; the two measurements alternate within one run.
 
 mod device;
 mod meeting;
@@ -24,74 +23,76 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// What each author holds: ten entries under its two grants.
+/// Records per author: ten log entries under two spending grants.
 pub const SHAPE: Shape = Shape { enrolled: true, entries: 10 };
-/// The world's seed.
+/// PRNG seed for the generated data.
 const SEED: u64 = 3;
-/// Entries that each author adds where they come grouped.
+/// Number of entries that each author adds in the grouped measurement.
 const GROUP: u32 = 5;
-/// Authors that add a group, and authors that add one entry, unless there are too few.
+/// Maximum number of authors in the grouped measurement.
 const GROUPED_AUTHORS: usize = 2_000;
+/// Maximum number of authors in the scattered measurement, which adds one entry for each.
 const SCATTERED_AUTHORS: usize = 10_000;
-/// Authors that differ where the device meets its copy.
+/// Number of authors that differ when the device syncs with its copy.
 const DIFFERENCE: usize = 10;
 
-/// What opening may take, milliseconds.
+/// Maximum startup time, in milliseconds.
 const OPEN_MS_MAX: u64 = 1_000;
-/// What the replica may hold in memory, bytes, bodies being on disk.
+/// Maximum memory of the replica, in bytes. Entry bodies stay on disk.
 const REPLICA_BYTES_MAX: u64 = 64 << 20;
-/// Time of applying in hundredths of verifying singly, the highest: 0.9 of the rate.
+/// Maximum time to apply entries, in percent of the time to verify them one at a time (90 % of that
+/// rate).
 const APPLY_PERCENT_MAX: u64 = 111;
 
-/// What was measured.
+/// Results of the large-store benchmark.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Disk {
-    /// Authors in the store.
+    /// Number of authors in the store.
     pub authors: u64,
-    /// Entries in the store.
+    /// Number of log entries in the store.
     pub entries: u64,
-    /// Bytes of the segment files.
+    /// Size of the segment files, in bytes.
     pub store_bytes: u64,
-    /// Bytes of the index.
+    /// Size of the index, in bytes.
     pub index_bytes: u64,
-    /// From nothing to an open store, milliseconds.
+    /// Time to open the store, in milliseconds.
     pub store_open_ms: u64,
-    /// From nothing to an engine that takes inputs, milliseconds. It is the first start after everything was written,
-    /// at which the index reads its whole log.
+    /// Time until the engine accepts input, in milliseconds. Measured on the first start after
+    /// filling the store, when the index replays its whole log.
     pub open_ms: u64,
-    /// The same, at the next start.
+    /// Time until the engine accepts input on the second start, in milliseconds.
     pub reopen_ms: u64,
-    /// Processor time of it, all threads, milliseconds.
+    /// CPU time of the first start across all threads, in milliseconds.
     pub open_cpu_ms: u64,
-    /// The most that was in memory while it opened, bytes.
+    /// Peak heap usage during the first start, in bytes.
     pub open_peak_bytes: u64,
-    /// What the engine holds when it is open, bytes: the replica and nothing else to speak of.
+    /// Memory of the newly opened engine, in bytes. Nearly all of it is the replica.
     pub replica_bytes: u64,
-    /// The same after it has taken entries, with the authors that it keeps at hand.
+    /// Memory of the engine after applying entries, including cached authors, in bytes.
     pub replica_working_bytes: u64,
-    /// What the open store holds, its cache included, bytes.
+    /// Memory of the open store, including its cache, in bytes.
     pub store_memory_bytes: u64,
-    /// Memory of the whole process when both are open, the bench's own included, bytes.
+    /// Resident memory of the whole benchmark process with the store and engine open, in bytes.
     pub process_bytes: u64,
-    /// The core's digest and a keyed value of it, microseconds.
+    /// Time to compute the replica's digest and a salted fingerprint, in microseconds.
     pub summarise_us: u64,
-    /// Signatures verified singly in a second.
+    /// Signatures verified per second, without batching.
     pub verified_per_second: u64,
-    /// Entries decoded, verified and applied in a second where they come grouped by author.
+    /// Entries decoded, verified and applied per second when grouped by author.
     pub applied_grouped_per_second: u64,
-    /// Its share of the rate of verifying, percent.
+    /// Apply rate for grouped entries, in percent of the signature verification rate.
     pub grouped_percent: u64,
-    /// Entries decoded, verified and applied in a second where each is of another author.
+    /// Entries decoded, verified and applied per second when each has a different author.
     pub applied_scattered_per_second: u64,
-    /// Its share of the rate of verifying, percent.
+    /// Apply rate for scattered entries, in percent of the signature verification rate.
     pub scattered_percent: u64,
-    /// Entries made durable in a second, on a thread of its own in a daemon.
+    /// Entries persisted per second. The daemon does this work on a separate thread.
     pub stored_per_second: u64,
-    /// Bytes that the contact with a copy took, both directions.
+    /// Bytes sent in both directions while syncing with the copy.
     pub contact_bytes: u64,
-    /// The most that a session of it held, bytes.
+    /// Peak memory of either sync session, in bytes.
     pub session_bytes: u64,
-    /// Of the two, how many do not hold everything after it.
+    /// Number of nodes (0 to 2) that still lack entries after the sync.
     pub unequal: u64,
 }
 
@@ -113,7 +114,7 @@ impl Disk {
     }
 }
 
-/// Entries that were verified, and applied by a device, in turns.
+/// CPU time spent verifying, applying and persisting a set of entries.
 #[derive(Clone, Copy, Debug, Default)]
 struct Rate {
     entries: u64,
@@ -132,10 +133,10 @@ impl Rate {
     }
 }
 
-/// Measures the device on disk.
+/// Runs the large-store benchmark.
 ///
 /// # Errors
-/// When a part fails or a person interrupts.
+/// Fails if a step fails, or on interruption.
 pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
     let authors = options.authors;
     let dir = tempfile::tempdir().context("cannot make a directory for the store")?;
@@ -160,7 +161,7 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
     ensure!(sums == (device.engine().digest(), device.engine().replica().fingerprint(&[7; 32])));
     let differing = &grouping[..grouping.len().min(DIFFERENCE)];
     let signed = next_entries(&signer, differing, GROUP + 1)?;
-    // What comes after the entries that were applied.
+    // Keep only each author's last entry: the earlier ones have already been applied.
     let fresh: Vec<_> =
         signed.into_iter().skip(GROUP as usize).step_by(GROUP as usize + 1).collect();
     let met = meeting::meet(&device, &fresh)?;
@@ -196,8 +197,8 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
     Ok(())
 }
 
-/// Signs the world and has a device take it: the banks' records, then every author's items in an
-/// order in which they can be taken, as many at once as a command takes.
+/// Fills the store with the banks' records and then every author's items, in dependency order and
+/// in batches of the maximum command size.
 fn fill(dir: &std::path::Path, signer: &Signer, authors: usize) -> Result<()> {
     let (mut device, _) = Device::open(dir, signer)?;
     device.publish(signer.bank_items()?.to_vec())?;
@@ -213,7 +214,7 @@ fn fill(dir: &std::path::Path, signer: &Signer, authors: usize) -> Result<()> {
     Ok(())
 }
 
-/// The numbers of authors that add entries, each once: all of them, or as many as are needed.
+/// Returns distinct random indices of the authors that will add entries.
 fn choose(authors: usize) -> Vec<usize> {
     let mut dice = ChaCha8Rng::seed_from_u64(SEED);
     let wanted = authors.min(2 * SCATTERED_AUTHORS);
@@ -227,7 +228,7 @@ fn choose(authors: usize) -> Vec<usize> {
     chosen
 }
 
-/// What these authors sign next, author by author, encoded.
+/// Signs the next `each` entries of each given author. Returns them encoded and grouped by author.
 fn next_entries(signer: &Signer, numbers: &[usize], each: u32) -> Result<Vec<Vec<u8>>> {
     let mut entries = Vec::new();
     for number in numbers {
@@ -240,7 +241,7 @@ fn next_entries(signer: &Signer, numbers: &[usize], each: u32) -> Result<Vec<Vec
     Ok(entries)
 }
 
-/// Verifies and applies, in turns.
+/// Times signature verification and applying, alternating between the two for each batch.
 fn apply(device: &mut Device, fresh: &[Vec<u8>]) -> Result<Rate> {
     let network = device.engine().replica().network();
     let mut rate = Rate { entries: fresh.len() as u64, ..Rate::default() };

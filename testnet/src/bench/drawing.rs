@@ -1,5 +1,4 @@
-//! Plots as SVG written by hand: panels side by side, each with two axes and some lines, and one
-//! legend below all of them. Whole numbers only.
+//! Minimal SVG line plots: a grid of panels above a shared legend. Uses only integer arithmetic.
 
 use super::bound::{LOG2_BITS, log2};
 use std::fmt::Write as _;
@@ -10,36 +9,36 @@ const LEFT: u64 = 70;
 const TOP: u64 = 40;
 const INNER_WIDTH: u64 = 320;
 const INNER_HEIGHT: u64 = 200;
-/// Steps of a linear axis.
+/// Number of intervals on a linear axis.
 const STEPS: u64 = 4;
-/// Pixels between two names of a legend.
+/// Horizontal spacing of legend entries, in pixels.
 const LEGEND_PX: u64 = 130;
-/// Pixels of a legend's line.
+/// Height of a legend row, in pixels.
 const LEGEND_LINE_PX: u64 = 20;
 
-/// How values lie on an axis.
+/// The scale of an axis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scale {
-    /// From one power of ten to another; values of 0 are left out.
+    /// Logarithmic, between two powers of ten. Cannot show 0.
     Logarithmic,
-    /// From 0.
+    /// Linear, starting at 0.
     Linear,
 }
 
-/// One line of a panel: a colour and points.
+/// A data series: its colour and its (x, y) points.
 pub type Line = (&'static str, Vec<(u64, u64)>);
 
-/// One pair of axes with its lines.
+/// One chart: a pair of axes and their data series.
 pub struct Panel {
-    /// What is shown.
+    /// Title shown above the chart.
     pub title: String,
-    /// How values lie across and up.
+    /// Scales of the x and y axes.
     pub scales: [Scale; 2],
-    /// What is drawn.
+    /// Data series to draw.
     pub lines: Vec<Line>,
 }
 
-/// Draws panels, two in a row, and a legend of names and colours.
+/// Renders the panels as SVG, two per row, above a legend of (label, colour) pairs.
 pub fn svg(panels: &[Panel], legend: &[(&str, &str)]) -> String {
     let per_row = legend_per_row();
     let height = panels.len().div_ceil(2) as u64 * HEIGHT;
@@ -53,7 +52,7 @@ pub fn svg(panels: &[Panel], legend: &[(&str, &str)]) -> String {
     );
     for (at, panel) in (0..).zip(panels) {
         let drawn = panel.draw(&mut out, at % 2 * WIDTH, at / 2 * HEIGHT);
-        // Writing to a string does not fail.
+        // Writing to a `String` cannot fail.
         debug_assert!(drawn.is_ok());
     }
     for (at, (name, colour)) in (0..).zip(legend) {
@@ -127,7 +126,7 @@ impl Panel {
     }
 }
 
-/// An axis: between two powers of ten, or from 0 to so many equal steps.
+/// An axis range: between two powers of ten, or `STEPS` equal intervals from 0.
 #[derive(Debug, PartialEq, Eq)]
 enum Axis {
     Powers { first: u32, last: u32 },
@@ -145,7 +144,7 @@ impl Axis {
                 Self::Powers { first, last: last.max(first + 1) }
             }
             Scale::Linear => {
-                // Steps of 1, 2, 2.5 or 5 times a power of ten, or of whole numbers below that.
+                // Round the step up to 1, 2, 2.5 or 5 times a power of ten, and to a whole number.
                 let least = most.div_ceil(STEPS);
                 let power = 10u64.pow(least.ilog10());
                 let nice = [10, 20, 25, 50, 100].map(|tenths| (power * tenths).div_ceil(10));
@@ -162,7 +161,7 @@ impl Axis {
         }
     }
 
-    /// Where a value is on an axis of that many pixels.
+    /// Returns the offset of `value`, in pixels, on an axis that is `pixels` long.
     fn place(&self, value: u64, pixels: u64) -> u64 {
         match self {
             Self::Powers { first, last } => {

@@ -1,4 +1,4 @@
-//! What the bench of sync sessions has measured, and what must hold of it.
+//! Results of the sync benchmark, and the targets they are checked against.
 
 use super::contact::Opening;
 use super::difference::{Mix, Placement};
@@ -10,21 +10,22 @@ use crate::town::report::{Report, Table};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-/// What a contact may cost where nothing differs, bytes, both directions together.
+/// Maximum traffic between two identical nodes, in bytes, both directions combined.
 const EQUAL_BYTES_MAX: u64 = 16;
-/// What finding and fetching ten differing authors may cost besides the items, bytes.
+/// Maximum protocol overhead to reconcile ten differing authors, in bytes.
 const TEN_METADATA_BYTES_MAX: u64 = 1_024;
-/// One-way trips that it may take when the initiator knows that something differs.
+/// Maximum one-way trips to reconcile ten differing authors, if the initiator already knows that
+/// the nodes differ.
 const TEN_HALF_TRIPS_MAX: u64 = 4;
-/// What the totals may be above their share of what was missing, bytes.
+/// Fixed allowance, in bytes, on top of the traffic limit proportional to the missing items.
 const TOTAL_SLACK_BYTES: u64 = 1_024;
-/// What a walk's contact may cost besides its share, bytes.
+/// Fixed allowance per short contact, in bytes, on top of the limit proportional to the payload.
 const WALK_CONTACT_SLACK_BYTES: u64 = 2_048;
-/// Hundredths of the payload that a walk may move in all.
+/// Maximum total traffic of a series of short contacts, in percent of the payload.
 const WALK_PERCENT_MAX: u64 = 110;
-/// Memory of a session, bytes.
+/// Maximum memory of a sync session, in bytes.
 pub(super) const SESSION_BYTES_MAX: u64 = 1 << 20;
-/// What people are shown of a row: metadata, processor time and trips.
+/// Columns of the "Sessions" table.
 const COLUMNS: [&str; 12] = [
     "case",
     "authors",
@@ -39,7 +40,7 @@ const COLUMNS: [&str; 12] = [
     "ratio_to_missing as ratio",
     "peak_session_bytes as memory",
 ];
-/// The same of short contacts.
+/// Columns of the "Short contacts" table.
 const WALK_COLUMNS: [&str; 7] = [
     "name",
     "contact_bytes as bytes each time",
@@ -50,32 +51,32 @@ const WALK_COLUMNS: [&str; 7] = [
     "converged as all is everywhere",
 ];
 
-/// One line of a table.
+/// One row of the "Sessions" table: a configuration and its measurements.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// Which case.
+    /// Name of the benchmark case.
     pub case: &'static str,
-    /// Authors that both sides share.
+    /// Number of authors that both nodes share.
     pub authors: u64,
-    /// Authors that differ.
+    /// Number of authors whose logs differ.
     pub difference: u64,
-    /// How they differ.
+    /// Kinds of difference between the logs.
     pub mix: Mix,
-    /// Which differ.
+    /// Strategy that chose the differing authors.
     pub placement: Placement,
-    /// What the initiator knew before it opened.
+    /// Whether the initiator knew in advance that the nodes differ.
     pub opening: Opening,
-    /// The least that any protocol has to say, bytes (see [`super::bound`]).
+    /// Theoretical minimum overhead of any protocol, in bytes (see [`super::bound`]).
     pub minimum_bytes: u64,
-    /// Differences after which the two sides did not hold the same, or more than was missing
-    /// had travelled as missing.
+    /// Number of runs in which the nodes did not converge, or the new items received did not match
+    /// those missing.
     pub unequal: u64,
-    /// What the sessions cost.
+    /// Session costs, aggregated over all seeds.
     pub figures: Figures,
 }
 
 impl Row {
-    /// What it is called.
+    /// Returns a label for progress messages and target names.
     pub(super) fn name(&self) -> String {
         format!(
             "{} authors, {} differ ({}, {}, {})",
@@ -106,32 +107,33 @@ impl Row {
     }
 }
 
-/// Contacts that were too short.
+/// Results of a series of contacts that are each too short for a full sync.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Walk {
-    /// Which.
+    /// Name of the benchmark case.
     pub name: &'static str,
-    /// Authors that differ, where that was chosen.
+    /// Number of differing authors, or 0 if the case does not set it.
     pub difference: u64,
-    /// Entries that both ends must hold, where that was chosen.
+    /// Number of entries that both ends must hold, or 0 if the case does not set it.
     pub entries: u64,
-    /// What one contact carries, bytes.
+    /// Byte budget of each contact.
     pub contact_bytes: u64,
-    /// Contacts that it took.
+    /// Number of contacts made.
     pub contacts: u64,
-    /// Contacts that brought nothing new, the last one included if nothing was left.
+    /// Number of contacts that transferred no new item, including a final one with nothing left to
+    /// send.
     pub fruitless: u64,
-    /// How many of them were the last ones.
+    /// Number of consecutive contacts without a new item at the end of the series.
     pub fruitless_in_a_row: u64,
-    /// Everything on the links.
+    /// Total traffic of all contacts, in bytes.
     pub total_bytes: u64,
-    /// Canonical bytes of items that the receiver lacked.
+    /// Encoded size of the items that were new to their receiver, in bytes.
     pub payload_bytes: u64,
-    /// How many items these are.
+    /// Number of items that were new to their receiver.
     pub items: u64,
-    /// The most that one session held, bytes.
+    /// Peak memory of any session, in bytes.
     pub peak_session_bytes: u64,
-    /// Whether both ends hold everything.
+    /// Whether both ends hold every item.
     pub converged: bool,
 }
 
@@ -154,19 +156,19 @@ impl Walk {
     }
 }
 
-/// What was measured so far.
+/// Accumulated results of the sync benchmark.
 #[derive(Debug)]
 pub(super) struct Facts {
     seeds: u64,
     authors: u64,
     quick: bool,
-    /// Every row, in order.
+    /// Rows of the "Sessions" table, in order.
     pub rows: Vec<Row>,
-    /// Every walk, in order.
+    /// Rows of the "Short contacts" table, in order.
     pub walks: Vec<Walk>,
-    /// The device with everything on its disk, if it was measured.
+    /// Results of the large-store case, if it ran.
     pub disk: Option<Disk>,
-    /// What must hold.
+    /// The targets checked so far, with their outcomes.
     pub expectations: Expectations,
 }
 
@@ -183,7 +185,7 @@ impl Facts {
         }
     }
 
-    /// Notes what must hold of a row, whatever it is about.
+    /// Checks the targets that apply to every row: convergence and session memory.
     pub(super) fn expect_equal(&mut self, row: &Row) {
         let name = format!("{}: differences that did not end equal", row.name());
         self.expectations.at_most(name, row.unequal, 0);
@@ -191,7 +193,7 @@ impl Facts {
         self.expectations.at_most(name, row.figures.peak_bytes.max, SESSION_BYTES_MAX);
     }
 
-    /// Notes what must hold of a row of the case `sets`.
+    /// Checks the traffic and round-trip targets for a row of the `sets` case.
     pub(super) fn expect_of_set(&mut self, row: &Row) {
         self.expect_equal(row);
         let name = row.name();
@@ -220,12 +222,13 @@ impl Facts {
         }
     }
 
-    /// Notes what must hold of a walk.
+    /// Checks the targets for a series of short contacts.
     pub(super) fn expect_of_walk(&mut self, walk: &Walk) {
         let name = walk.name;
         let lost = format!("{name}: ends that do not hold everything");
         self.expectations.at_most(lost, u64::from(!walk.converged), 0);
-        // A walk may come once too often to a village that holds all that the phone carries.
+        // Allow one useless contact: the phone may visit a village that already has everything it
+        // carries.
         let in_vain = u64::from(walk.entries > 0);
         self.expectations.at_most(
             format!("{name}: contacts without gain"),
@@ -241,7 +244,7 @@ impl Facts {
         }
     }
 
-    /// One report of all of it.
+    /// Converts the results into a report with tables and a plot.
     pub(super) fn report(self, elapsed_ms: u64) -> Report {
         let facts = json!({
             "seeds": self.seeds,

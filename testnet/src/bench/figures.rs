@@ -1,43 +1,43 @@
-//! The figures of the differences of one row, and how programs are told. Time is in
-//! microseconds, ratios are in thousandths and trips are one-way trips inside; all are told as
-//! decimals, round trips as two of them.
+//! Aggregates sync benchmark samples into percentiles and serialises them as JSON. Internally,
+//! times are microseconds, ratios are thousandths and trips are one-way. The JSON has decimal
+//! milliseconds, ratios and round trips.
 
 use super::measure::{Sample, Spread};
 use serde_json::{Map, Value, json};
 
-/// The figures of one row, over all seeds.
+/// Statistics of one table row, over all seeds.
 #[derive(Clone, Copy, Debug)]
 pub struct Figures {
-    /// How many differences were measured.
+    /// Number of samples, one per seed.
     pub seeds: u64,
-    /// Bytes besides items from the initiator, from the responder, and of both.
+    /// Protocol overhead in bytes: from the initiator, from the responder, and in total.
     pub metadata: [Spread; 3],
-    /// All bytes on the link.
+    /// Total traffic, in bytes.
     pub total: Spread,
-    /// Bytes of the items that were missing.
+    /// Size of the missing items, in bytes.
     pub missing: Spread,
-    /// Total in thousandths of what was missing.
+    /// Total traffic in thousandths of the missing items' size. `None` if nothing was missing.
     pub ratio: Option<Spread>,
-    /// One-way trips until both held everything.
+    /// One-way trips until both nodes held every item.
     pub half_trips: Spread,
-    /// One-way trips until the first item.
+    /// One-way trips until the first new item arrived.
     pub half_trips_first: Option<Spread>,
-    /// Processor time of each side, microseconds.
+    /// CPU time of each node's session, in microseconds.
     pub cpu_us: [Spread; 2],
-    /// Processor time for taking what arrived, microseconds, both sides.
+    /// CPU time of both nodes for applying received items, in microseconds.
     pub apply_us: Spread,
-    /// The larger of both sides' peaks, bytes.
+    /// Peak session memory on either node, in bytes.
     pub peak_bytes: Spread,
-    /// The most contacts that one difference took.
+    /// Highest number of contacts that any sample needed to converge.
     pub contacts: u64,
-    /// Total above 1.25 times what was missing, bytes, the highest.
+    /// Largest excess of total traffic over 1.25 times the missing items' size, in bytes.
     pub(super) above_125: u64,
-    /// Total above 1.15 times what was missing, bytes, the highest.
+    /// Largest excess of total traffic over 1.15 times the missing items' size, in bytes.
     pub(super) above_115: u64,
 }
 
 impl Figures {
-    /// Of all samples of a row.
+    /// Aggregates the samples of one row.
     pub fn of(samples: &[Sample]) -> Self {
         let spread = |figure: &dyn Fn(&Sample) -> u64| Spread::of(samples.iter().map(figure));
         let above = |percent: u64| {
@@ -104,7 +104,7 @@ impl Figures {
     }
 }
 
-/// Thousandths as a JSON number.
+/// Converts a count of thousandths to a JSON decimal number.
 pub(super) fn decimal(value: u64) -> Value {
     let text = hundi_decimal::format(value, 3);
     serde_json::from_str(&text).unwrap_or(Value::Null)

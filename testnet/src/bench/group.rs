@@ -1,4 +1,5 @@
-//! What a large group costs a phone: twenty people, a thousand edits. It is made here, and merged by the module of a real page.
+//! Measures the cost of a large bill-splitting group (twenty members, a thousand edits) on a phone.
+//! The group is built natively, and merged by the WebAssembly module in a real browser.
 
 use crate::harness::browser::Window;
 use anyhow::{Context, Result};
@@ -11,10 +12,11 @@ use hundi_ledger::codec;
 use serde_json::json;
 
 const MEMBERS: usize = 20;
-/// So many bills, and so many edits of each.
+/// Number of bills, and number of edits per bill.
 const BILLS: (usize, usize) = (40, 25);
 
-/// Opens a stored group, and times a board's answer until the group can be stored and shown. The one in the middle counts.
+/// JavaScript that opens a stored group and times merging a sync response until the group can be
+/// saved and shown. Returns the median of seven runs.
 const MERGE: &str = "return (async () => {
     const { call } = await import('/page/call.js');
     const { exports } = (await WebAssembly.instantiateStreaming(fetch('/page/groups/groups.wasm'))).instance;
@@ -30,12 +32,14 @@ const MERGE: &str = "return (async () => {
     return Math.ceil(times.sort((one, other) => one - other)[3]);
 })()";
 
-/// The group as phones have stored it, and the parcel with all its edits.
+/// Fixture for a large group: its saved states on several phones, and a sync response containing
+/// every edit.
 #[derive(Debug)]
 pub struct Large {
-    /// One that has all of it.
+    /// Saved state of a phone that has all the bills.
     pub whole: Vec<u8>,
-    /// By what they are called: one that lacks the last edit, one that has made another meanwhile, and one that has missed all.
+    /// Named states that are out of date: `next` lacks the last edit, `crossed` also has a
+    /// concurrent edit, and `away` lacks all the other members' bills.
     behind: [(&'static str, Vec<u8>); 3],
     answer: Vec<u8>,
 }
@@ -66,7 +70,7 @@ impl People {
         Ok(self.groups[who].edit(edit, &entropy)?)
     }
 
-    /// A dinner with four dishes, for which many say what they had.
+    /// Adds a dinner bill with four dishes, and assigns the dishes to members.
     fn dine(&mut self, who: usize, number: usize) -> Result<()> {
         let title = format!("Dinner number {number} at Ravi's");
         self.edit(who, Edit::Add { title, minor: 124_000, at: 1_800_000_000 })?;
@@ -87,10 +91,10 @@ impl People {
 }
 
 impl Large {
-    /// Makes it.
+    /// Builds the fixture.
     ///
     /// # Errors
-    /// When an edit is refused.
+    /// Fails if the group rejects an edit.
     pub fn new() -> Result<Self> {
         let mut people = People { groups: Vec::new(), drawn: 0 };
         for who in 0..MEMBERS {
@@ -125,10 +129,11 @@ impl Large {
         })
     }
 
-    /// Milliseconds that a page takes in each of the cases.
+    /// Returns the time that the browser takes to merge into each out-of-date state, in
+    /// milliseconds.
     ///
     /// # Errors
-    /// When it merges nothing.
+    /// Fails if the script fails or merges nothing.
     pub fn merge(&self, page: &Window<'_>) -> Result<Vec<(&'static str, u64)>> {
         let one = |(name, stored): &(&'static str, Vec<u8>)| {
             let case = json!([BASE64.encode(stored), BASE64.encode(&self.answer)]).to_string();

@@ -1,5 +1,4 @@
-//! How the cost of a contact grows: with the set at a fixed difference, and with the difference at
-//! a fixed set.
+//! Measures how sync cost scales with the total number of authors, and with the number that differ.
 
 use super::Options;
 use super::contact::Opening;
@@ -10,18 +9,18 @@ use super::world::{Shape, World};
 use crate::town::progress::Progress;
 use anyhow::Result;
 
-/// Seeds of a row: growth shows in few.
+/// Maximum number of seeds per row. A few are enough to show the trend.
 const SEEDS: u64 = 5;
 const _: () = assert!(SEEDS <= SEEDS_PER_WORLD);
-/// What every author holds: the least, so that the largest world fits into a machine's memory.
+/// Minimal records per author, so that the largest data set fits in memory.
 const SHAPE: Shape = Shape { enrolled: false, entries: 1 };
-/// The difference while the set grows.
+/// Number of differing authors in the series that varies the total.
 pub const DIFFERENCE: usize = 10;
 
-/// Measures both series.
+/// Measures both series: growing total, and growing difference.
 ///
 /// # Errors
-/// When a part fails or a person interrupts.
+/// Fails if a step fails, or on interruption.
 pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
     let spec = |case, difference| Spec {
         case,
@@ -35,7 +34,8 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
     for authors in sizes(options.authors) {
         progress.say(&format!("signing for {authors} authors"));
         let mut world = World::new(6, authors, SHAPE)?;
-        // Of the largest world there is memory for two copies, and no more pairs are made of it.
+        // Only two copies of the largest data set fit in memory, so move its node out instead of
+        // cloning it. It is used for a single pair.
         let start = if authors > options.authors { Some(world.take_base()?) } else { None };
         let row = measure(&world, start, &spec("set grows", DIFFERENCE), progress)?;
         facts.expect_equal(&row);
@@ -53,14 +53,14 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
     Ok(())
 }
 
-/// From a hundredth of the authors to ten times as many.
+/// Returns the data set sizes: from a hundredth of `authors` to ten times as many.
 fn sizes(authors: usize) -> impl Iterator<Item = usize> {
     [authors / 100, authors / 10, authors, authors * 10]
         .into_iter()
         .filter(|authors| *authors >= 2 * DIFFERENCE)
 }
 
-/// From one author to a tenth of them.
+/// Returns the powers of ten from 1 up to a tenth of `authors`.
 fn differences(authors: usize) -> impl Iterator<Item = usize> {
     std::iter::successors(Some(1), |difference| Some(difference * 10))
         .take_while(move |difference| *difference * 10 <= authors)

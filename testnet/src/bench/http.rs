@@ -1,6 +1,6 @@
-//! Compares HTTP payment throughput with another gateway binary, with event followers, and with a
-//! mirror. The four cases alternate, so that a machine's changing speed affects them alike.
-//! Afterwards the mirrored bank loses its books, and its restore is timed.
+//! Compares HTTP payment throughput with another gateway binary, with event subscribers, and with a
+//! journal mirror. The four cases alternate, so that drift in machine speed affects them equally.
+//! Finally, times restoring the mirrored bank after the loss of its journal.
 
 use super::counter::{Login, Part, hundredths, init, pay, start, welcome};
 use super::crowd::with_followers;
@@ -19,13 +19,13 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
-/// Options of the benchmark.
+/// Options for the HTTP comparison benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct HttpArgs {
     /// The `hundi-gateway` binary to compare with. Defaults to this build, which shows the noise.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
-    /// Number of customers, and of followers.
+    /// Number of customers, and of event subscribers.
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = value_parser!(u16).range(2..))]
     customers: u16,
     /// Number of rounds. The report gives their medians.
@@ -34,7 +34,7 @@ pub struct HttpArgs {
     /// Duration of each case in a round, in seconds.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u64).range(1..=3_600))]
     seconds: u64,
-    /// Folder for the mirror, to put it on another disk. Defaults to the disk of the books.
+    /// Directory for the mirror, to put it on another disk. Defaults to the journal's disk.
     #[arg(long, value_name = "DIR")]
     mirror_dir: Option<PathBuf>,
     /// Print exactly one JSON object on standard output instead of the table.
@@ -64,7 +64,7 @@ impl Bank {
     }
 
     /// Kills the gateway and restores it into a directory that has only its keys and settings.
-    /// Returns how long `restore` took, and whether the books are the same.
+    /// Returns how long `restore` took, and whether the balances match.
     fn restore(self, binary: &Path) -> Result<(Duration, bool)> {
         let books = |gateway: &Process| gateway.client().get::<Value>("/v1/books");
         let before = books(&self.gateway)?;

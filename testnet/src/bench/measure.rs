@@ -1,24 +1,24 @@
-//! What one exchange costs: bytes, half trips, processor time, memory; and how many of them make a
-//! row of a table. Time is the thread's own processor time, so a busy machine does not show in it.
-//! Memory is what the program's counting allocator sees while a side works; it is 0 in a program
-//! that has none (`main.rs` of this crate has one).
+//! Measures the cost of a sync (bytes, one-way trips, CPU time and memory) and computes
+//! percentiles. Times are thread CPU times, so other load on the machine does not affect them.
+//! Memory comes from the counting allocator that `main.rs` installs, and is 0 in a binary without
+//! it.
 
 use crate::heap::PeakAlloc;
 use hundi_ledger::id::{Hash, Signature};
 use hundi_ledger::sign::{SecretKey, verify};
 use rustix::time::{ClockId, clock_gettime};
 
-/// Bytes of the length before every message on the link.
+/// Size of each message's length prefix, in bytes.
 pub const LENGTH_BYTES: u64 = 2;
-/// Signatures that say how fast the machine is.
+/// Number of signatures verified to calibrate the machine's speed.
 const VERIFIED: usize = 4_000;
 
-/// Processor time of this thread so far, nanoseconds.
+/// Returns the CPU time used by this thread, in nanoseconds.
 pub fn thread_ns() -> u64 {
     clock_ns(ClockId::ThreadCPUTime)
 }
 
-/// Processor time of all threads of this process so far, nanoseconds.
+/// Returns the CPU time used by all threads of this process, in nanoseconds.
 pub fn process_ns() -> u64 {
     clock_ns(ClockId::ProcessCPUTime)
 }
@@ -29,8 +29,8 @@ fn clock_ns(clock: ClockId) -> u64 {
     seconds * 1_000_000_000 + u64::try_from(time.tv_nsec).unwrap_or(0)
 }
 
-/// Signatures that this thread verifies one after the other in a second of its processor time: how
-/// fast the machine is just now, to compare other figures with.
+/// Measures unbatched signature verifications per second of thread CPU time, as a baseline for the
+/// machine's current speed.
 pub fn verifications_per_s() -> u64 {
     let key = SecretKey::from_seed(&[1; 32]);
     let signed: Vec<(Hash, Signature)> = (0..VERIFIED as u32)
@@ -43,19 +43,19 @@ pub fn verifications_per_s() -> u64 {
     held as u64 * 1_000_000_000 / thread_ns().saturating_sub(from).max(1)
 }
 
-/// Processor time and memory of two sides that work in turns on one thread.
+/// Tracks the CPU time and memory of two nodes that alternate on one thread.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Meter {
-    /// Processor time of each side, nanoseconds.
+    /// CPU time of each node, in nanoseconds.
     pub cpu_ns: [u64; 2],
-    /// The most that each side has held at once, bytes.
+    /// Peak heap usage of each node, in bytes.
     pub peak_bytes: [u64; 2],
     held: [u64; 2],
 }
 
 impl Meter {
-    /// Has one side work. `leaves` says how many bytes of the result belong to the link from then
-    /// on and no longer to the side.
+    /// Runs `work` and charges its CPU time and memory to `side`. `output_bytes` returns the size
+    /// of the result's outgoing data, which no longer counts as that side's memory.
     pub fn run<T>(
         &mut self,
         side: usize,
@@ -76,42 +76,43 @@ impl Meter {
     }
 }
 
-/// What one exchange has cost until both sides held everything.
+/// The cost of syncing two nodes until both hold every item.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sample {
-    /// Everything that each side put on the link, bytes.
+    /// Bytes sent by each node.
     pub sent: [u64; 2],
-    /// Canonical bytes of the items among it that the receiver lacked, by sender.
+    /// Encoded size of the sent items that were new to the receiver, in bytes, indexed by sender.
     pub items: [u64; 2],
-    /// One-way trips until both held everything; where nothing differed, until both knew.
+    /// One-way trips until both nodes held every item or, if they were identical, until both had
+    /// confirmed it.
     pub half_trips: u64,
-    /// One-way trips until the first item that was lacking arrived.
+    /// One-way trips until the first missing item arrived.
     pub half_trips_first: Option<u64>,
-    /// Processor time and memory.
+    /// CPU time and memory of the sessions.
     pub meter: Meter,
-    /// Processor time for verifying and applying what arrived, nanoseconds, by receiver.
+    /// CPU time for verifying and applying received items, in nanoseconds, indexed by receiver.
     pub apply_ns: [u64; 2],
-    /// Contacts that it took.
+    /// Number of contacts (sync sessions) needed.
     pub contacts: u64,
 }
 
 impl Sample {
-    /// What is not items, by sender, bytes.
+    /// Returns the protocol overhead in bytes, indexed by sender.
     pub fn metadata(&self) -> [u64; 2] {
         [0, 1].map(|side| self.sent[side].saturating_sub(self.items[side]))
     }
 
-    /// Everything on the link, bytes.
+    /// Returns the total traffic, in bytes.
     pub fn total(&self) -> u64 {
         self.sent[0] + self.sent[1]
     }
 
-    /// Canonical bytes of what was missing on either side.
+    /// Returns the encoded size of the items that either node was missing, in bytes.
     pub fn missing(&self) -> u64 {
         self.items[0] + self.items[1]
     }
 
-    /// Both together, as two contacts one after the other.
+    /// Returns the combined cost of this contact followed by `next`.
     pub fn and(&self, next: &Self) -> Self {
         let add = |a: [u64; 2], b: [u64; 2]| [a[0] + b[0], a[1] + b[1]];
         let most = |a: [u64; 2], b: [u64; 2]| [a[0].max(b[0]), a[1].max(b[1])];
@@ -131,27 +132,28 @@ impl Sample {
         }
     }
 
-    /// What was sent in thousandths of what was missing; none when nothing was.
+    /// Returns the total traffic in thousandths of the missing items' size, or `None` if nothing
+    /// was missing.
     pub fn ratio_thousandths(&self) -> Option<u64> {
         (self.total() * 1_000).checked_div(self.missing())
     }
 }
 
-/// The middle and the upper percentiles of one figure.
+/// Median, upper percentiles and maximum of a measurement.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Spread {
-    /// Half of the values are not above it.
+    /// Median.
     pub p50: u64,
-    /// Of a hundred values, ninety-five are not above it.
+    /// 95th percentile.
     pub p95: u64,
-    /// Of a hundred values, ninety-nine are not above it.
+    /// 99th percentile.
     pub p99: u64,
-    /// The highest.
+    /// Maximum.
     pub max: u64,
 }
 
 impl Spread {
-    /// Of these values; of none, zeroes.
+    /// Computes nearest-rank percentiles. All are 0 if `values` is empty.
     pub fn of(values: impl Iterator<Item = u64>) -> Self {
         let mut sorted: Vec<u64> = values.collect();
         sorted.sort_unstable();

@@ -1,6 +1,6 @@
-//! What the mesh costs one phone in a month, as its bank grows. An Android app's node and a web
-//! wallet pay each other beside a real gateway, whose clock advances half an hour at a time. Each
-//! other [`Case`] has a module of its name.
+//! Benchmarks the mesh. This module measures one phone's monthly data usage at several bank sizes:
+//! an Android app's node and a web wallet pay each other through a real gateway, whose clock
+//! advances in half-hour steps. Every other [`Case`] has its own submodule.
 
 mod app;
 mod bank;
@@ -33,59 +33,62 @@ use wallet::Wallet;
 const FIRST_SYNC_BYTES_MAX: u64 = 1_000_000;
 const MONTH_BYTES_MAX: u64 = 15_000_000;
 const BYTES_PER_PAYMENT_MAX: u64 = 5_000;
-/// The last day's traffic against the first day's. A month cannot be extrapolated if it grows.
+/// Maximum traffic growth from the first day to the last, in percent. Extrapolating to a month
+/// requires steady traffic.
 const GROWTH_PERCENT_MAX: u64 = 10;
 
 /// A phone on mobile data connects every half hour.
 const SLOTS_PER_DAY: u32 = 48;
-/// Everybody pays, and so renews, twice a day.
+/// Time slots between a customer's payments: each pays, and so renews the offline limit, twice a
+/// day.
 const SLOTS_PER_PAYMENT: u32 = SLOTS_PER_DAY / 2;
 const LIMIT_MINOR: u64 = 128_000;
-/// One whole grant, so that each payment causes a renewal.
+/// The value of one whole spending grant, so that each payment triggers a renewal.
 const PAYMENT_MINOR: u64 = LIMIT_MINOR / 2;
-/// A checkpoint names a device's last 64 entries. Every measured device first makes that many
-/// payments, so that its checkpoints are as large as a long-time customer's.
+/// Number of warm-up payments per measured device. A bank checkpoint lists a device's last 64
+/// entries, so this makes checkpoints as large as a long-time customer's.
 const HISTORY_PAYMENTS: u64 = 64;
-/// Web wallets that pay while the gateway's output per payment is measured.
+/// Number of web wallets that pay while the gateway's output per payment is measured.
 const PAYING_WALLETS: usize = 4;
-/// Web wallets that are connected meanwhile.
+/// Number of web wallets connected while the gateway's output per payment is measured.
 const CONNECTED_WALLETS: usize = 64;
-/// Only a stuck run waits this long.
+/// Timeout for each wait. Only a stuck run reaches it.
 const TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// A mesh benchmark case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
 pub enum Case {
-    /// One phone's mobile data, in banks of several sizes.
+    /// One phone's mobile data usage, at several bank sizes.
     Traffic,
-    /// Payments a second and their latency, from many connected phones.
+    /// Payment throughput and latency with many connected phones.
     Load,
-    /// A gateway's CPU time and its restart, in a large bank and one a hundredth its size.
+    /// Gateway CPU time and restart time, for a large bank and one a hundredth its size.
     Scale,
-    /// One phone's records and radio traffic, in villages of 200 and 2,000.
+    /// One phone's storage and radio traffic, in villages of 200 and 2,000 phones.
     Village,
-    /// Payees' losses in a simulated district, with villages and without.
+    /// Payees' losses in a simulated district, with per-village and with full replication.
     District,
 }
 
-/// Options of the bench.
+/// Options for the mesh benchmark.
 #[derive(Clone, Debug, Args)]
 #[non_exhaustive]
 pub struct MeshArgs {
-    /// Customers of each bank.
+    /// Number of customers in each bank.
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1_000, 10_000, 100_000], value_parser = value_parser!(u32).range(20..=5_000_000))]
     pub customers: Vec<u32>,
-    /// Customers who pay and renew, at most. The others hold a limit and can be frozen.
+    /// Maximum number of customers who pay and renew. The rest only have an offline limit and may
+    /// be frozen.
     #[arg(long, value_name = "N", default_value_t = 2_000)]
     pub active: u32,
     /// Simulated days, from which a month is extrapolated.
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u32).range(1..=5))]
     pub days: u32,
-    /// Connected phones in the case `load`.
+    /// Number of connected phones in the `load` case.
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = value_parser!(u32).range(2..=16_000))]
     pub phones: u32,
-    /// Customers of the large bank in the case `scale`.
+    /// Number of customers of the large bank in the `scale` case.
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(1_000..=5_000_000))]
     pub large: u32,
     /// Duration of each phase of `load` and `scale`, in seconds.
@@ -99,8 +102,8 @@ pub struct MeshArgs {
     pub json: bool,
 }
 
-/// The figures of one bank. Bytes are TCP payload in both directions, and of the two devices the
-/// worse counts.
+/// Traffic results for one bank size. Byte counts are TCP payload in both directions; a figure that
+/// names no device is the worse of the two.
 #[derive(Debug, Serialize)]
 struct Size {
     customers: u32,
@@ -109,9 +112,10 @@ struct Size {
     month_bytes: u64,
     app_month_bytes: u64,
     wallet_month_bytes: u64,
-    /// Both devices together, on each day. It shows costs that grow with a device's history.
+    /// Daily traffic of both devices combined, which reveals costs that grow with a device's
+    /// history.
     daily_bytes: Vec<u64>,
-    /// Sent by the gateway to all connected devices.
+    /// Bytes that the gateway sends to all connected devices per payment.
     gateway_bytes_per_payment: u64,
     /// Bytes that the gateway sends for a payment that uses up a grant, including the renewal.
     gateway_bytes_per_payment_and_renewal: u64,
@@ -119,10 +123,10 @@ struct Size {
     freezes_known: u64,
 }
 
-/// Measures the cases that the options name.
+/// Runs the selected mesh benchmark cases.
 ///
 /// # Errors
-/// When a gateway or a device fails, or a person interrupts.
+/// Fails if a gateway or a device fails, or on interruption.
 pub fn run(args: &MeshArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let cases = if args.only.is_empty() { &[Case::Traffic, Case::Load] } else { &args.only[..] };
@@ -146,7 +150,7 @@ pub fn run(args: &MeshArgs) -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
 }
 
-/// Measures all sizes side by side, because most of the time is spent waiting.
+/// Measures all bank sizes in parallel, because most of the time is spent waiting.
 fn traffic(args: &MeshArgs, progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
     let sizes: Vec<Size> = thread::scope(|scope| {
         let start = |&customers| scope.spawn(move || measure(customers, args, progress));
@@ -218,7 +222,8 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
     })
 }
 
-/// Each device pays the other one grant in `count` payments, and waits for the outcomes.
+/// Makes each device pay the other one grant's value, split into `count` payments, and waits for
+/// settlement.
 fn trade(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()> {
     for batch in batches(count) {
         let mut payments = Vec::new();
@@ -231,7 +236,8 @@ fn trade(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()> {
             Ok(payments.iter().all(|it| app.is_settled(it) && wallet.is_settled(it)))
         })?;
     }
-    // A bank stops renewing ahead of need once a device has many unexpired grants.
+    // The bank stops renewing in advance once a device has many unexpired grants, so wait for only
+    // one grant.
     until("a limit is renewed", || {
         wallet.serve().and_then(|()| Ok(wallet.left_minor()? >= PAYMENT_MINOR))
     })?;
@@ -261,8 +267,8 @@ fn connected_crowd(bank: &Bank) -> Result<([u64; 2], u64)> {
     Ok((bytes.map(|bytes| bytes / PAYING_WALLETS as u64), known))
 }
 
-/// The first wallets each make `count` payments to a wallet of the `group`th set of equal size.
-/// Returns when both parties know the outcomes.
+/// Makes each paying wallet send `count` payments to its counterpart in the `group`th block of
+/// `PAYING_WALLETS` wallets. Returns once both parties see the payments as settled.
 fn pay_shops(wallets: &mut [Wallet], group: usize, count: u64, minor: u64) -> Result<()> {
     let mut payments = Vec::new();
     for (payer, payee) in (0..PAYING_WALLETS).zip(group * PAYING_WALLETS..) {

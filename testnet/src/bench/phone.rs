@@ -1,5 +1,5 @@
-//! What a phone that is a page costs its owner: kilobytes once, and waiting. Real browsers, a real gateway on the same
-//! machine; each time once more with a sixth of the processor, as a cheap phone has it.
+//! Benchmarks the web wallet's download size and latency, with real browsers and a local gateway.
+//! Each latency is also measured with the CPU throttled sixfold, to model a cheap phone.
 
 use super::group::Large;
 use crate::harness::browser::{Driver, Window};
@@ -16,11 +16,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Instant;
 
-/// How often each wait is measured: the one in the middle counts.
+/// Number of samples per latency. The median is reported.
 const ROUNDS: usize = 5;
-/// By how much a cheap phone is slower.
+/// CPU throttling factor that models a cheap phone.
 const SLOWER: u32 = 6;
-/// What is to hold.
+/// Upper limit for each measurement.
 const GOALS: [(&str, u64); 10] = [
     ("core_kb", 300),
     ("first_load_kb", 450),
@@ -33,8 +33,9 @@ const GOALS: [(&str, u64); 10] = [
     ("merge_crossed_ms_slow", 50),
     ("merge_away_ms_slow", 50),
 ];
-/// Pictures of a camera in a second, and how many see each code.
+/// Assumed camera frame rate, in frames per second.
 const PICTURES_PER_S: u64 = 30;
+/// Number of camera frames needed for each QR code.
 const PICTURES_PER_CODE: u64 = 5;
 
 /// Options of the web wallet benchmark.
@@ -45,10 +46,10 @@ pub struct PhoneArgs {
     pub json: bool,
 }
 
-/// Measures; the facts of a cheap phone end in `_slow`.
+/// Runs the web wallet benchmark. Results measured with CPU throttling have the suffix `_slow`.
 ///
 /// # Errors
-/// When a browser, the page or the gateway is missing.
+/// Fails if the browser, the built web wallet or the gateway binary is missing.
 pub fn run() -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let mut figures = BTreeMap::new();
@@ -63,7 +64,8 @@ pub fn run() -> Result<Report> {
     figures.insert("first_load_kb".to_owned(), first_load);
     let ravi = counter.welcome(&driver, "Ravi's Tea", false)?;
     let asha = counter.welcome(&driver, "Asha", false)?;
-    // All boxes have one port: this one has an address of its own.
+    // All village hubs (boxes) use the same port, so give this one a loopback address derived from
+    // the process ID.
     let [.., third, fourth] = std::process::id().to_be_bytes();
     let near = VillageBox::start(&counter, &format!("127.77.{third}.{fourth}"), &[])?;
     for (ending, rate) in [("", 1), ("_slow", SLOWER)] {
@@ -78,7 +80,7 @@ pub fn run() -> Result<Report> {
         };
         measure("start_ms", &|| start(&asha))?;
         measure("paid_ms", &|| paid(&asha, &ravi, "settled"))?;
-        // With the bank away: it may have paid before the code is shown otherwise.
+        // Suspend the gateway, or it might settle the payment before the QR code is shown.
         counter.gateway.suspend()?;
         let shown = measure("accepted_ms", &|| accepted(&asha, &ravi));
         counter.gateway.resume()?;
@@ -91,7 +93,8 @@ pub fn run() -> Result<Report> {
         heard?;
         [&ravi, &asha].into_iter().try_for_each(|phone| call(phone, &[]))?;
     }
-    // Last: a browser goes on compiling the module for a while.
+    // Measure merging last, because the browser keeps compiling the module in the background
+    // afterwards.
     for (ending, rate) in [("", 1), ("_slow", SLOWER)] {
         ravi.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
         let merged = large.merge(&ravi)?.into_iter();
@@ -105,7 +108,8 @@ pub fn run() -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms, ..Report::default() })
 }
 
-/// Kilobytes of the device, of the whole wallet, and of what comes with the first group, with Brotli.
+/// Returns the Brotli-compressed sizes, in kilobytes, of the WebAssembly core, the whole wallet,
+/// and the lazily loaded groups feature.
 fn sizes(page: &Path) -> Result<[u64; 3]> {
     let [mut core, mut all, mut groups] = [0; 3];
     let mut folders = vec![page.to_owned()];
@@ -149,14 +153,15 @@ fn number(said: &Value) -> Result<u64> {
     said.as_f64().map(|ms| ms.ceil() as u64).with_context(|| format!("the page says {said}"))
 }
 
-/// From the beginning of a start, with nothing from the network, until the first screen is there.
+/// Reloads the wallet from its cache. Returns the time until the first screen appears, in
+/// milliseconds.
 fn start(window: &Window<'_>) -> Result<u64> {
     window.run("window.old = true; location.reload()")?;
     let script = "return new Promise((done) => {
         const look = () => !window.old && document.querySelector('.purse') ? done(window.began ??= performance.now()) : setTimeout(look, 1);
         look();
     })";
-    // Until the new page is there, the old one answers, or nobody.
+    // Until the reload completes, scripts either fail or run in the old page.
     loop {
         match window.run("return Boolean(window.old)") {
             Ok(Value::Bool(false)) => break,
@@ -174,7 +179,8 @@ fn request(payee: &Window<'_>) -> Result<String> {
     Ok(made["uri"].as_str().context("a request has a link")?.to_owned())
 }
 
-/// Has a phone call those boxes, and waits until it is in contact with them.
+/// Configures a phone to use the given village hubs (boxes), and waits until it has connected to
+/// them.
 fn call(phone: &Window<'_>, boxes: &[&str]) -> Result<()> {
     let (count, boxes) = (boxes.len(), json!(boxes));
     let script = format!(
@@ -186,8 +192,8 @@ fn call(phone: &Window<'_>, boxes: &[&str]) -> Result<()> {
     phone.until(|| Ok(phone.run(&script)? == count), "its box")
 }
 
-/// From the tap on Pay until the payer's phone knows that the payment has come so far: `settled` by the bank, or `received` by its
-/// payee, whose receipt has come back then.
+/// Returns the milliseconds from tapping Pay until the payer sees the payment reach `state`:
+/// `settled` by the bank, or `received` once the payee's receipt has arrived.
 fn paid(payer: &Window<'_>, payee: &Window<'_>, state: &str) -> Result<u64> {
     let uri = json!(request(payee)?);
     number(&payer.run(&format!(
@@ -200,8 +206,9 @@ fn paid(payer: &Window<'_>, payee: &Window<'_>, state: &str) -> Result<u64> {
     ))?)
 }
 
-/// From the tap on Pay until the payee's phone has accepted, from screen to camera: both pages' computing, the
-/// drawing and reading of each code included, and the pictures that a camera needs.
+/// Returns the milliseconds from tapping Pay until the payee accepts the payment by QR code.
+/// Includes both wallets' processing, encoding and decoding each code, and the camera frames
+/// needed.
 fn accepted(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
     let uri = json!(request(payee)?);
     let shown = payer.run(&format!(

@@ -1,17 +1,16 @@
-//! The plot of how the cost of a sync session grows: four panels with logarithmic axes; a line has a
-//! point for every row that has a value.
+//! Plots how sync cost scales, in four log-log panels. Rows without a value are omitted.
 
 use super::drawing::{self, Panel, Scale};
 use super::facts::Row;
 use super::figures::Figures;
 
-/// One colour for the sessions, and one for the bound.
+/// Legend label and colour of the measured line and of the theoretical lower bound.
 const LINES: [(&str, &str); 2] = [("hundi", "#0b6e4f"), ("at least", "#777777")];
 
-/// A panel's value.
+/// Selects a panel's y value from a row's statistics.
 type Pick = fn(&Figures) -> u64;
 
-/// Draws the rows of the two growing series.
+/// Renders the two series of the `growth` case as SVG.
 pub fn svg(rows: &[Row]) -> String {
     let metadata: Pick = |figures| figures.metadata[2].p50;
     let cpu: Pick = |figures| figures.cpu_us[0].p50 + figures.cpu_us[1].p50;
@@ -33,7 +32,7 @@ pub fn svg(rows: &[Row]) -> String {
     drawing::svg(&panels, &LINES)
 }
 
-/// The points of every line that a panel has.
+/// Returns a panel's points: the measured line, and the lower bound if `bound` is set.
 fn series(rows: &[&Row], x: fn(&Row) -> u64, pick: Pick, bound: bool) -> [Vec<(u64, u64)>; 2] {
     let points = |value: &dyn Fn(&Row) -> Option<u64>| -> Vec<(u64, u64)> {
         let at = |row: &&Row| Some((x(row), value(row)?)).filter(|(x, y)| *x > 0 && *y > 0);

@@ -1,5 +1,6 @@
-//! What filtering and the scoped uplink cost payees: the same simulated villages, with cheats, on
-//! the earlier release, on mixed releases and on this one.
+//! Measures whether sending each phone only the records that concern it increases payees' losses.
+//! Simulates the same villages and double spenders on the previous release, on mixed releases and
+//! on the current one.
 
 use crate::sim::adversary::Kind as Adversary;
 use crate::sim::late_equivocation;
@@ -17,14 +18,14 @@ use std::time::Instant;
 const MIXES: [(&str, Releases); 3] =
     [("earlier", Releases::EARLIER), ("mixed", Releases::MIXED), ("current", Releases::CURRENT)];
 
-/// How often the shops of the fork attack are online.
+/// Sync intervals of the shops in the double-spend attack, in minutes.
 const SYNC_MINUTES: [u32; 2] = [30, 240];
 
-/// Options of the bench.
+/// Options for the release comparison benchmark.
 #[derive(Clone, Copy, Debug, Args)]
 #[non_exhaustive]
 pub struct ReleasesArgs {
-    /// Runs for each mix of releases.
+    /// Number of runs for each mix of releases.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=10_000))]
     pub seeds: u64,
     /// Print exactly one JSON object on standard output instead of the table.
@@ -32,10 +33,10 @@ pub struct ReleasesArgs {
     pub json: bool,
 }
 
-/// Measures.
+/// Runs the release comparison benchmark.
 ///
 /// # Errors
-/// When a run violates an invariant, or a person interrupts.
+/// Fails if a run violates an invariant, or on interruption.
 pub fn run(args: &ReleasesArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let (mut facts, mut expectations) = (json!({ "seeds": args.seeds }), Expectations::default());
@@ -57,8 +58,8 @@ pub fn run(args: &ReleasesArgs) -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
 }
 
-/// Two hours of 24 phones: eight on mobile data, four that seldom reach a gateway, and four cheats
-/// that spend twice.
+/// Builds a two-hour scenario with 24 phones: eight on mobile data, four that seldom reach a
+/// gateway, and four double spenders.
 fn scenario(seed: u64) -> Result<Scenario> {
     let cheats = [
         Adversary::DoubleSpender,

@@ -1,5 +1,5 @@
-//! Checks that a gateway's costs do not grow with its bank. A small and a large bank run side by side and get the same requests
-//! in turn, so that a machine whose speed varies affects both alike.
+//! Checks that a gateway's costs do not grow with the number of customers. A small and a large bank
+//! receive the same requests alternately, so that drift in machine speed affects both equally.
 
 pub(super) mod seed;
 mod usage;
@@ -18,25 +18,25 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// The most that a cost may be at the large bank, in percent of that at the small one.
+/// Maximum cost at the large bank, in percent of the cost at the small one.
 const GROWTH_PERCENT: u64 = 150;
-/// The most memory that a backup of the large bank may add beyond that of the small one: caches that fill up.
+/// Extra memory allowed for backing up the large bank, in kilobytes, to cover caches filling up.
 const BACKUP_SLACK_KB: u64 = 32 << 10;
-/// Requests of one kind by one customer, below the rate limit for look-ups.
+/// Requests of each kind per customer. Stays below the rate limit for payee look-ups.
 const ROUNDS_PER_LOGIN: usize = 25;
-/// The length of the voucher list.
+/// Number of open voucher batches (sheets), which is the length of the voucher list.
 const OPEN_SHEETS: usize = 20;
 
-/// Options of the bench.
+/// Options for the scaling benchmark.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct ScaleArgs {
-    /// Customers, and ended holds, of the small bank.
+    /// Number of customers, and of closed escrow holds, in the small bank.
     #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = value_parser!(u32).range(2..=50_000_000))]
     pub small: u32,
-    /// Customers, and ended holds, of the large bank.
+    /// Number of customers, and of closed escrow holds, in the large bank.
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(2..=50_000_000))]
     pub large: u32,
-    /// Requests of each kind to each bank.
+    /// Number of requests of each kind to each bank.
     #[arg(long, value_name = "N", default_value_t = 500, value_parser = value_parser!(u32).range(1..=100_000))]
     pub rounds: u32,
     /// Seconds over which idle CPU time is measured.
@@ -47,10 +47,10 @@ pub struct ScaleArgs {
     pub json: bool,
 }
 
-/// Measures.
+/// Runs the scaling benchmark.
 ///
 /// # Errors
-/// When a gateway fails or answers wrongly, or a person interrupts.
+/// Fails if a gateway fails or returns a wrong response, or on interruption.
 pub fn run(args: &ScaleArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let banks =
@@ -99,7 +99,7 @@ pub fn run(args: &ScaleArgs) -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
 }
 
-/// A running gateway with seeded books.
+/// A running gateway with a pre-populated journal.
 struct Bank {
     gateway: Process,
     people: SocketAddr,
@@ -132,7 +132,8 @@ impl Bank {
         Ok(Self { gateway, people, logins, customers, _dir: dir })
     }
 
-    /// Microseconds for a payment, the voucher list and a look-up, with another payee in each round.
+    /// Times a payment, the voucher list and a payee look-up, in microseconds. Each round uses a
+    /// different payee.
     fn round(&self, round: u32, people: &mut Connection) -> Result<[u64; 3]> {
         let (staff, token) =
             (self.gateway.client(), &self.logins[round as usize / ROUNDS_PER_LOGIN].token);

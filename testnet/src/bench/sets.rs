@@ -1,4 +1,4 @@
-//! Two nodes whose sets differ by so many authors: what one contact costs, over many
+//! Measures the cost of syncing two nodes that differ in a given number of authors, over many
 //! seeds.
 
 use super::Options;
@@ -15,15 +15,15 @@ use anyhow::Result;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-/// Differences, each made on what the last contact left, before both nodes start from the world
-/// again: an author's window has room for so many times five entries.
+/// Number of seeds run on one pair of nodes before it is reset. Each seed can add five entries to
+/// an author, and this many still fit in the author's entry window.
 pub(super) const SEEDS_PER_WORLD: u64 = 10;
-/// Contacts after which two nodes are no longer expected to become equal.
+/// Number of contacts after which two nodes count as having failed to converge.
 const CONTACTS_MAX: u64 = 8;
-/// What every author holds at the start.
+/// Initial records per author.
 pub(super) const SHAPE: Shape = Shape { enrolled: true, entries: 2 };
 
-/// One row to be.
+/// Parameters of one table row.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Spec {
     pub(super) case: &'static str,
@@ -34,10 +34,10 @@ pub(super) struct Spec {
     pub(super) seeds: u64,
 }
 
-/// Measures the differences of the options.
+/// Runs the `sets` case.
 ///
 /// # Errors
-/// When a part fails or a person interrupts.
+/// Fails if a step fails, or on interruption.
 pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
     progress.say(&format!("signing for {} authors", options.authors));
     let world = World::new(1, options.authors, SHAPE)?;
@@ -67,17 +67,18 @@ fn specs(options: &Options) -> Vec<Spec> {
             add(difference, mix, Placement::Scattered, Opening::Advertised);
         }
     }
-    // What it costs not to know beforehand that something differs: half a round trip.
+    // Without an advertised fingerprint, syncing takes half a round trip longer.
     for difference in differences() {
         add(difference, Mix::Mixed, Placement::Scattered, Opening::Blind);
     }
     specs
 }
 
-/// Measures one row. The first pair is made of `start` if there is one, else of the world's copy.
+/// Measures one row. The first pair of nodes is built from `start` if given, otherwise cloned from
+/// `world`.
 ///
 /// # Errors
-/// When a part fails or a person interrupts.
+/// Fails if a step fails, or on interruption.
 pub(super) fn measure(
     world: &World,
     mut start: Option<Node>,
@@ -90,7 +91,7 @@ pub(super) fn measure(
     for seed in 0..spec.seeds {
         check_interrupted()?;
         if seed % SEEDS_PER_WORLD == 0 {
-            // The old pair goes before the new one comes: they are large.
+            // Drop the old pair before building the next, to limit peak memory.
             drop(pair.take());
         }
         let pair = pair.get_or_insert_with(|| match start.take() {
@@ -119,7 +120,8 @@ pub(super) fn measure(
     Ok(row)
 }
 
-/// Has a pair meet until both hold the same: once, if the session is what it says.
+/// Syncs a pair until its digests match, which should take one contact. Returns the total cost and
+/// whether the nodes converged.
 fn meet_until_equal(pair: &mut Pair<'_>, opening: Opening, seed: u64) -> Result<(Sample, bool)> {
     let mut sum: Option<Sample> = None;
     for contact in 0..CONTACTS_MAX {

@@ -1,8 +1,7 @@
-//! How fast a bank settles, beside what its machine can do at most: signatures verified in a second
-//! and durable writes in a second. Signed and sealed payments of many authors are handed to the
-//! engine that a gateway runs, and count when their answer is there, which is after they are
-//! durable. Afterwards the store is opened again and the books are audited. The same engine settles
-//! in PostgreSQL, too.
+//! Benchmarks settlement throughput against the machine's limits for signature verification and
+//! fsync. Submits signed, encrypted payments from many payers to the gateway's engine, and counts
+//! each once it is durable and acknowledged. Afterwards, reopens the store and audits the journal.
+//! Also runs the engine on PostgreSQL.
 
 mod ceiling;
 mod engine;
@@ -36,43 +35,44 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use world::World;
 
-/// Authors unless the options say another number.
+/// Default number of payers.
 const AUTHORS: u32 = 10_000;
-/// Payments to sign unless they do.
+/// Default number of payments to sign in advance.
 const ENTRIES: u32 = 300_000;
-/// Both where everything is small.
+/// Default numbers of payers and payments with `--quick`.
 const QUICK: (u32, u32) = (200, 2_000);
-/// Payments of a batch.
+/// Default batch sizes, in payments.
 const BATCHES: [usize; 7] = [1, 8, 64, 512, 1_024, 4_096, 8_192];
-/// The same where everything is small.
+/// Default batch sizes with `--quick`.
 const BATCHES_QUICK: [usize; 3] = [1, 64, 512];
-/// Clients that wait for an answer at once: as many as a gateway lets post at once.
+/// Maximum number of concurrent clients. Matches a gateway's limit on concurrent submissions.
 const CLIENTS: usize = 32;
-/// Payments without an answer with which a large batch makes do.
+/// Target number of payments in flight. Large batches reach it with fewer clients.
 const UNANSWERED: usize = 2_048;
-/// Clients at least: one batch is decoded, one prepared, one decided, and one waits.
+/// Minimum number of clients to fill the pipeline: one batch each being decoded, prepared and
+/// decided, and one queued.
 const CLIENTS_MIN: usize = 4;
-/// How long a row takes, if there are payments enough.
+/// Duration of one measurement, unless the payments run out first.
 const ROW: Duration = Duration::from_secs(8);
-/// The same where everything is small.
+/// Duration of one measurement with `--quick`.
 const ROW_QUICK: Duration = Duration::from_secs(2);
-/// Longer than any row.
+/// A time limit long enough never to be reached.
 const UNTIL_DONE: Duration = Duration::from_secs(86_400);
-/// Payments of one submission while the load is half of the most.
+/// Batch sizes for the latency measurement at half of peak throughput.
 const HALF: [usize; 2] = [1, 64];
-/// How often each is offered; and where everything is small.
+/// Number of half-load rounds per batch size: (default, with `--quick`).
 const HALF_ROUNDS: (usize, usize) = (3, 1);
-/// Payments of a batch while the books grow: what a gateway takes in one posted file.
+/// Batch size in the `growth` case: the most that a gateway accepts in one request.
 const GROWTH_BATCH: usize = 1_024;
-/// Payments to which the books grow; and where everything is small.
+/// Final number of payments in the `growth` case: (default, with `--quick`).
 const GROWTH: (usize, usize) = (10_000_000, 2_000);
-/// Payments of every part of it; and where everything is small.
+/// Payments per step of the `growth` case: (default, with `--quick`).
 const GROWTH_PART: (usize, usize) = (100_000, 200);
-/// Payments of a submission to gateways that share a database; and where everything is small.
+/// Batch size in the `postgres` case: (default, with `--quick`).
 const SHARED_BATCH: (usize, usize) = (1_000, 100);
-/// Batches that are profiled: payments of each, and how many.
+/// Configurations to profile: (batch size, number of batches).
 const PROFILES: [(usize, usize); 2] = [(64, 64), (4_096, 4)];
-/// The same where everything is small.
+/// Configurations to profile with `--quick`.
 const PROFILES_QUICK: [(usize, usize); 1] = [(64, 8)];
 
 /// A settlement benchmark case.
@@ -80,13 +80,13 @@ const PROFILES_QUICK: [(usize, usize); 1] = [(64, 8)];
 pub enum Case {
     /// Hardware limits: signature checks and durable appends per second.
     Ceiling,
-    /// The engine with batches of 1 to 8,192 payments.
+    /// Throughput with batches of 1 to 8,192 payments.
     Batches,
     /// Latency of single payments, and at half of peak throughput. Also runs `batches`.
     Latency,
     /// Posting throughput for verified, decrypted payments, including to a single hot account.
     Postings,
-    /// Throughput as the books grow to ten million payments.
+    /// Throughput as the journal grows to ten million payments.
     Growth,
     /// The engine in PostgreSQL with 1, 2 and 4 gateways, and their lock and CPU time.
     Postgres,
@@ -94,7 +94,7 @@ pub enum Case {
     Profile,
 }
 
-/// Options of the bench.
+/// Options for the settlement benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct SettleArgs {
     /// Random seed for keys and payments.
@@ -103,8 +103,8 @@ pub struct SettleArgs {
     /// Number of payers (default: 10,000, fewer with --quick).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub authors: Option<u32>,
-    /// Number of payments to sign in advance (default: 300,000, fewer with --quick). Every row
-    /// starts from the same books and payments.
+    /// Number of payments to sign in advance (default: 300,000, fewer with --quick). Every
+    /// measurement starts from the same journal and payments.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1_000..=10_000_000))]
     pub entries: Option<u32>,
     /// Final payment count for `growth`, in steps of 100,000 (default: 10,000,000, fewer with
@@ -115,7 +115,7 @@ pub struct SettleArgs {
     #[arg(long, value_name = "N", value_delimiter = ',',
           value_parser = clap::value_parser!(u32).range(1..=ITEMS_PER_SUBMISSION_MAX as i64))]
     pub batch: Vec<u32>,
-    /// Runs of each row of `postgres`. The run with the median rate is reported.
+    /// Number of runs per `postgres` configuration. The run with the median rate is reported.
     #[arg(long, value_name = "N", default_value_t = RUNS,
           value_parser = clap::value_parser!(u32).range(1..=99))]
     pub runs: u32,
@@ -129,7 +129,7 @@ pub struct SettleArgs {
     /// another user, who needs access to it.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// Where the results go.
+    /// Output format and files.
     #[command(flatten)]
     pub output: OutputArgs,
 }
@@ -141,16 +141,16 @@ impl SettleArgs {
     }
 }
 
-/// Measures everything that the options name.
+/// Runs the selected settlement benchmark cases.
 ///
 /// # Errors
-/// When a part fails or a person interrupts. An expectation that does not hold is in the report instead.
+/// Fails if a case cannot run or is interrupted. Missed targets are listed in the report instead.
 pub fn run(args: &SettleArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let (authors, entries) = if args.quick { QUICK } else { (AUTHORS, ENTRIES) };
     let (authors, entries) = (args.authors.unwrap_or(authors), args.entries.unwrap_or(entries));
     let dir = directory(args.dir.as_deref())?;
-    // Before anything that takes long: the machine may lack it.
+    // Start PostgreSQL first, to fail early if it is not installed.
     let server = args.runs(Case::Postgres).then(|| Server::start(args.dir.as_deref()));
     let server = server.transpose().context("the case `postgres` (--only names others)")?;
     progress.say(&format!("enrolling {authors} authors and signing {entries} payments"));
@@ -186,7 +186,8 @@ pub fn run(args: &SettleArgs) -> Result<Report> {
     Ok(run.facts.report(Ceiling::of(&run.rounds), progress.elapsed_ms()))
 }
 
-/// Measures the engine's rate for single submissions by this many payers, as the case `batches` does.
+/// Measures the engine's throughput for single-payment submissions from `authors` payers, as the
+/// `batches` case does.
 pub(super) fn single_submissions_per_s(authors: usize) -> Result<u64> {
     const PAYMENTS_EACH: usize = 8;
     let dir = directory(None)?;
@@ -195,7 +196,8 @@ pub(super) fn single_submissions_per_s(authors: usize) -> Result<u64> {
     Ok(load::closed(&engine, &world.items, measured, (1, CLIENTS), ROW)?.per_s())
 }
 
-/// Starts an engine, and submits each author's first payment, so that it has their shared secrets.
+/// Starts an engine and submits each payer's first payment, which warms its cache of shared
+/// secrets.
 fn warm_engine(world: &World, dir: &Path) -> Result<Engine> {
     let (engine, known) = (Engine::start(world, dir, true)?, world.authors.len());
     for first in (0..known).step_by(ITEMS_PER_SUBMISSION_MAX) {
@@ -213,7 +215,7 @@ fn directory(given: Option<&Path>) -> Result<tempfile::TempDir> {
     made.context("cannot make a directory for the stores")
 }
 
-/// A bench in progress.
+/// State of a running settlement benchmark.
 struct Run<'a> {
     args: &'a SettleArgs,
     progress: &'a Progress,
@@ -228,7 +230,7 @@ impl Run<'_> {
         if self.args.quick { ROW_QUICK } else { ROW }
     }
 
-    /// A round of the ceiling, in turns with the rest.
+    /// Samples the hardware limits once. Called between the other measurements.
     fn ceiling(&mut self) -> Result<()> {
         if self.args.runs(Case::Ceiling) {
             self.rounds.push(Round::measure(self.world, self.dir)?);
@@ -236,8 +238,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The engine in PostgreSQL, each number of gateways in turns, so that all have the same machine. The
-    /// server is gone afterwards.
+    /// Measures the engine on PostgreSQL, then stops the server. Interleaves the gateway counts, so
+    /// that drift in machine speed affects all equally.
     fn postgres(&mut self, server: Server) -> Result<()> {
         let (batch, quick) = SHARED_BATCH;
         let batch = if self.args.quick { quick } else { batch };
@@ -265,7 +267,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// As much as the engine does in submissions of so many.
+    /// Measures peak throughput at the given batch size.
     fn most(&mut self, batch: usize) -> Result<Row> {
         self.closed(batch, (UNANSWERED / batch).clamp(CLIENTS_MIN, CLIENTS))
     }
@@ -281,18 +283,18 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Payments with which every author is known to an engine: each has paid once.
+    /// Returns the number of warm-up payments: one per payer.
     fn known(&self) -> u64 {
         self.world.authors.len() as u64
     }
 
-    /// The payments after those.
+    /// Returns the index range of the payments that follow the warm-up.
     fn measured(&self) -> Range<usize> {
         self.world.authors.len()..self.world.items.len()
     }
 
-    /// One round of half of the most that the engine does, on an engine of its own. The most is measured
-    /// right before, because machines are not equally fast at different times.
+    /// Measures latency at half of peak throughput, on a fresh engine. Measures the peak
+    /// immediately beforehand, because the machine's speed drifts.
     fn half(&mut self, batch: usize) -> Result<Offered> {
         let most = (batch, self.most(batch)?.per_s());
         let engine = warm_engine(self.world, self.dir)?;
@@ -303,7 +305,7 @@ impl Run<'_> {
         Ok(offered)
     }
 
-    /// One row on an engine of its own.
+    /// Runs one closed-loop measurement on a fresh engine.
     fn closed(&mut self, batch: usize, clients: usize) -> Result<Row> {
         let engine = warm_engine(self.world, self.dir)?;
         let (all, how) = (self.measured(), (batch, clients));
@@ -335,12 +337,13 @@ impl Run<'_> {
         let mut signers = self.world.signers();
         let engine = Engine::start(self.world, self.dir, true)?;
         let batch = GROWTH_BATCH.min(part / CLIENTS_MIN);
-        // A part is whole batches, so that the books grow by as much each time.
+        // Round down to whole batches, so that every step adds the same number of payments.
         let part = part / batch * batch;
         let (mut items, mut settled) = (Arc::default(), 0);
         while settled < most {
             let plan = self.world.habits(settled, part, false);
-            // It takes the place of the last ones, so that the engine rests once for each part.
+            // Free the previous payments and sign the next in one call, so that each step waits
+            // only once for the engine to go idle.
             items = engine.beside(|| {
                 drop(items);
                 signers.sign(&plan).map(|(items, _)| Arc::new(items))
@@ -368,7 +371,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Ends an engine; the audit must find what was answered, and nothing else.
+    /// Stops an engine, and checks that its audit finds exactly the `answered` payments.
     fn end(&mut self, engine: Engine, answered: u64) -> Result<Ended> {
         let ended = engine.end(self.world)?;
         self.facts.audited(&ended, answered);

@@ -1,7 +1,6 @@
-//! Whoever signs in the world that the bench measures in: one bank and any number of authors with
-//! real keys. All of it follows from one seed, and every record is signed by whom it names. Bodies
-//! are random bytes of the length of a sealed payment with a 16-byte memo, because that is what a
-//! relay sees of one.
+//! Generates signed records for the sync benchmark: one bank and any number of authors (devices),
+//! with real keys derived from one seed. Payment bodies are random bytes of realistic length,
+//! because relays see only ciphertext.
 
 use anyhow::{Result, anyhow};
 use hundi_ledger::codec::{List, Text};
@@ -20,53 +19,52 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::ops::Range;
 
-/// When the network starts, Unix seconds.
+/// Start time of the network, in Unix seconds.
 pub(super) const START: u32 = 1_700_000_000;
-/// Seconds over which the authors' days are spread: thirty days.
+/// Period over which the authors' start times are spread, in seconds.
 const SPREAD_SECONDS: u32 = 30 * 86_400;
-/// Bytes of the sealed body of a payment with a 16-byte memo.
+/// Size of an encrypted payment body with a 16-byte memo, in bytes.
 const BODY_BYTES: usize = 127;
-/// The one bank.
 const BANK: BankNumber = BankNumber(1);
-/// Authors that are signed for before they are applied: what a batch holds stays small.
+/// Number of authors generated and applied at a time, to bound memory.
 pub const BATCH: usize = 8 * 1024;
-/// What every grant of the world allows, minor units.
+/// Spending limit of every generated grant, in minor units.
 const LIMIT_MINOR: u64 = 1_000_000;
 
-/// What every author of a world holds at the start.
+/// The records that each generated author starts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// Whether an enrolment grant stands beside the grant that is spent from.
+    /// Whether each author has a zero-limit enrolment grant in addition to its spending grant.
     pub enrolled: bool,
-    /// Entries, 1 to 64: what relays carry of one author without a checkpoint.
+    /// Number of log entries, from 1 to 64, the most that relays carry without a bank checkpoint.
     pub entries: u32,
 }
 
-/// An item of a world.
+/// A generated record, encoded and timestamped.
 #[derive(Clone, Debug)]
 pub struct Piece {
-    /// Its own time, Unix seconds: the entry's, or when the grant begins.
+    /// The entry's timestamp or the grant's start time, in Unix seconds.
     pub time: u32,
-    /// Its canonical bytes.
+    /// Canonical encoding of the record.
     pub bytes: Vec<u8>,
 }
 
-/// An author and where its log ends.
+/// An author and the head of its log.
 #[derive(Clone, Debug)]
 pub struct Writer {
-    /// The author.
+    /// The author's identity: home bank and signing key.
     pub id: AuthorId,
     pub(super) number: u64,
     pub(super) last: Option<(u32, Hash)>,
     spent: u64,
-    /// The time of its newest item, Unix seconds.
+    /// Timestamp of the author's newest record, in Unix seconds.
     pub time: u32,
 }
 
-/// An author with its items, in an order in which they can be taken.
+/// An author with its records, in a valid order for applying them.
 pub type Enrolled = (Writer, Vec<(Piece, VerifiedItem)>);
 
-/// Signs for everybody.
+/// Signs records on behalf of the bank and every author.
 #[derive(Debug)]
 pub struct Signer {
     seed: u64,
@@ -77,10 +75,10 @@ pub struct Signer {
 }
 
 impl Signer {
-    /// The signer of a seed.
+    /// Creates a signer whose keys are derived from `seed`.
     ///
     /// # Errors
-    /// When the network's definition breaks a rule of the ledger.
+    /// Fails if the generated network definition is invalid.
     pub fn new(seed: u64, shape: Shape) -> Result<Self> {
         Ok(Self {
             seed,
@@ -91,7 +89,7 @@ impl Signer {
         })
     }
 
-    /// The network of this world.
+    /// Returns the generated network definition.
     pub fn network(&self) -> &Network {
         &self.network
     }
@@ -100,10 +98,10 @@ impl Signer {
         self.network.id()
     }
 
-    /// The bank's certificate and bulletin, as items.
+    /// Returns the bank's key certificate and first bulletin (signed heartbeat), encoded.
     ///
     /// # Errors
-    /// When a record breaks a rule of the ledger.
+    /// Fails if a generated record is invalid.
     pub fn bank_items(&self) -> Result<[Vec<u8>; 2]> {
         let root = &secret(self.seed, u64::MAX);
         let certificate = Certificate {
@@ -129,10 +127,10 @@ impl Signer {
         Ok([Item::Certificate(certificate).encode(), Item::Bulletin(bulletin).encode()])
     }
 
-    /// What the authors of these numbers hold at the start. Signs on every core.
+    /// Generates the initial records of the authors in `numbers`, using every core.
     ///
     /// # Errors
-    /// When a record breaks a rule of the ledger.
+    /// Fails if a generated record is invalid.
     pub fn sign(&self, numbers: Range<usize>) -> Result<Vec<Enrolled>> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let numbers: Vec<usize> = numbers.collect();
@@ -151,10 +149,10 @@ impl Signer {
         })
     }
 
-    /// An author of the world with what it holds at the start.
+    /// Generates author `number` and its initial records.
     ///
     /// # Errors
-    /// When a record breaks a rule of the ledger.
+    /// Fails if a generated record is invalid.
     pub fn author(&self, number: usize) -> Result<Enrolled> {
         let number = u64::try_from(number)?;
         let time =
@@ -162,10 +160,10 @@ impl Signer {
         self.enrol(number, time)
     }
 
-    /// A new author whose days begin at `time`: its grants and first entries.
+    /// Generates a new author's grants and first log entries, starting at `time`.
     ///
     /// # Errors
-    /// When a record breaks a rule of the ledger.
+    /// Fails if a generated record is invalid.
     pub fn enrol(&self, number: u64, time: u32) -> Result<Enrolled> {
         let key = secret(self.seed, number);
         let id = AuthorId { bank: BANK, key: key.public() };
@@ -215,10 +213,10 @@ impl Signer {
         Ok((piece(&item, writer.time), VerifiedItem::Grant(signed)))
     }
 
-    /// The author's next payment, signed at `time`.
+    /// Signs the author's next payment, with timestamp `time`.
     ///
     /// # Errors
-    /// When the record breaks a rule of the ledger.
+    /// Fails if the generated record is invalid.
     pub fn pay(&self, writer: &mut Writer, time: u32) -> Result<(Piece, VerifiedItem)> {
         let sequence = writer.last.map_or(0, |(sequence, _)| sequence + 1);
         let position = writer
@@ -256,7 +254,7 @@ fn amount(minor: u64) -> Result<Amount> {
     Ok(Amount::new(minor)?)
 }
 
-/// Random numbers of one thing in one world.
+/// Returns an independent PRNG stream for the given seed and stream number.
 fn dice(seed: u64, of: u64) -> ChaCha8Rng {
     let mut dice = ChaCha8Rng::seed_from_u64(seed);
     dice.set_stream(of);

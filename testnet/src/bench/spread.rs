@@ -1,5 +1,6 @@
-//! How fast a payment and the proof against a double spend reach everybody, what that costs on the
-//! air, and what a cheat can cost at worst: whole engines, and a whole bank, in the simulator.
+//! Simulates how fast a payment and a double-spend proof propagate to every phone, the radio
+//! traffic that this takes, and the worst-case loss to a double spender. Runs the real node engine
+//! and bank in the simulator.
 
 mod facts;
 mod figures;
@@ -18,27 +19,27 @@ use clap::{Args, ValueEnum};
 use facts::Facts;
 use std::time::Instant;
 
-/// Places that hear nothing of each other.
+/// Numbers of isolated network partitions to simulate.
 const PLACES: [u32; 5] = [1, 2, 3, 5, 8];
-/// The same where everything is small.
+/// Numbers of partitions with `--quick`.
 const PLACES_QUICK: [u32; 2] = [1, 2];
-/// Phones where everything is small.
+/// Number of phones with `--quick`.
 const NODES_QUICK: u32 = 30;
 
 /// A propagation benchmark case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Case {
-    /// 200 phones on Wi-Fi with gossip, a fifth of which is lost.
+    /// 200 phones gossiping over Wi-Fi, with 20 % message loss.
     Wifi,
     /// 1,000 phones on persistent Bluetooth links.
     Ble,
-    /// 200 phones that meet for seconds at a time.
+    /// 200 phones that connect for only seconds at a time.
     Meetings,
     /// A double spender in isolated partitions.
     Loss,
 }
 
-/// Options of the bench.
+/// Options for the propagation benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct SpreadArgs {
     /// Number of seeds per row. Rows with 1,000 phones use a fifth as many.
@@ -50,15 +51,15 @@ pub struct SpreadArgs {
     /// Run only these cases.
     #[arg(long, value_name = "CASES", value_delimiter = ',', value_enum)]
     pub only: Vec<Case>,
-    /// Where the results go.
+    /// Output format and files.
     #[command(flatten)]
     pub output: OutputArgs,
 }
 
-/// Measures everything that the options name.
+/// Runs the selected propagation benchmark cases.
 ///
 /// # Errors
-/// When a part fails or a person interrupts. An expectation that does not hold is in the report instead.
+/// Fails if a case cannot run or is interrupted. Missed targets are listed in the report instead.
 pub fn run(args: &SpreadArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let mut facts = Facts::default();
@@ -111,7 +112,8 @@ fn measure(setting: &Setting, seeds: u64, progress: &Progress) -> Result<Row> {
     Ok(Row::new(*setting, &spreads))
 }
 
-/// The seed in which most was lost.
+/// Returns the worst result over all seeds: one that exceeds the loss bounds if any does, otherwise
+/// the largest loss.
 fn worst(places: u32, pattern: Pattern, seeds: u64) -> Result<Loss> {
     let mut worst: Option<Loss> = None;
     for seed in 1..=seeds {

@@ -1,5 +1,5 @@
-//! What an hour of village life costs to simulate, as villages grow: whole devices and banks on
-//! virtual time, with faults, adversaries and every check of the simulator.
+//! Measures the CPU time and memory needed to simulate an hour of village life at increasing phone
+//! counts, with faults, adversaries and all of the simulator's checks enabled.
 
 mod facts;
 
@@ -21,18 +21,18 @@ use facts::Facts;
 use serde_json::{Map, json};
 use std::time::Instant;
 
-/// Phones of one village.
+/// Number of phones per village.
 const VILLAGE: u32 = 200;
-/// Authors whose payments one phone of a large mesh carries for others, at most about.
+/// Approximate number of authors whose payments each phone relays in a large mesh.
 const SCOPE_AUTHORS: u32 = 128;
-/// Phones from which on phones carry a part only, as the simulator's default mix has it: one
-/// village carries everything.
+/// Phone count from which each phone relays only a shard of the authors, as in the simulator's
+/// default scenarios. Smaller meshes replicate everything.
 const SCOPED_FROM: u32 = 1_000;
-/// Phones above which the calm is left out: it is one component of everybody, and what it costs
-/// says nothing about villages.
+/// Phone count above which the final recovery phase is skipped. That phase connects all phones into
+/// one network, so its cost is not representative of villages.
 const HEALS_MAX: u32 = 200;
 
-/// Options of the bench.
+/// Options for the simulator cost benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct VillageArgs {
     /// Random seed for people, movement and faults.
@@ -44,15 +44,16 @@ pub struct VillageArgs {
     /// Virtual minutes per run (default: 60, fewer above 1,000 phones).
     #[arg(long, value_name = "M", value_parser = clap::value_parser!(u32).range(1..=1_440))]
     pub minutes: Option<u32>,
-    /// Where the results go.
+    /// Output format and files.
     #[command(flatten)]
     pub output: OutputArgs,
 }
 
-/// Runs every size that the options name.
+/// Runs the simulator at each requested phone count.
 ///
 /// # Errors
-/// When a part fails or a person interrupts. What did not hold is in the report instead.
+/// Fails if a run cannot complete or is interrupted. Missed targets are listed in the report
+/// instead.
 pub fn run(args: &VillageArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let mut facts = Facts::default();
@@ -67,7 +68,8 @@ pub fn run(args: &VillageArgs) -> Result<Report> {
     Ok(facts.report(progress.elapsed_ms()))
 }
 
-/// An hour where that takes a minute or some; a part of it where it would take long.
+/// Returns the default simulated duration in minutes: an hour, or less where that would take too
+/// long to run.
 fn minutes_of(nodes: u32) -> u32 {
     if nodes <= 1_000 { 60 } else { 6 }
 }
@@ -82,7 +84,7 @@ fn measure(seed: u64, nodes: u32, minutes: u32) -> Result<Row> {
     Ok(Row::new(&run, &cost, peak_bytes, speed))
 }
 
-/// Villages of 200, with as many faults and adversaries for each of them.
+/// Builds a scenario of 200-phone villages, with faults and adversaries in proportion to its size.
 fn scenario(seed: u64, nodes: u32, minutes: u32) -> Result<Scenario> {
     let villages = nodes.div_ceil(VILLAGE);
     let faults = [

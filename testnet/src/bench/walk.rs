@@ -1,6 +1,6 @@
-//! Contacts that are too short for what they have to carry: a phone that walks between two
-//! villages, and two nodes that differ by much and meet often. What counts is that every contact
-//! gains, that nothing is lost, and how much more than the items has travelled in the end.
+//! Benchmarks syncing over contacts that are each too short to finish: a phone that travels between
+//! two villages, and two very different nodes that connect repeatedly. Checks that every contact
+//! makes progress and nothing is lost, and measures the total overhead.
 
 use super::Options;
 use super::contact::{Contact, Opening, meet};
@@ -14,14 +14,14 @@ use anyhow::Result;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-/// Bytes of a contact of 3 seconds at 15 kB/s, both directions together.
+/// Byte budget of a 3-second contact at 15 kB/s, both directions combined.
 pub const WALK_CONTACT_BYTES: u64 = 3 * 15_000;
-/// Bytes of a short contact, both directions together.
+/// Byte budget of a short contact, both directions combined.
 pub const SHORT_CONTACT_BYTES: u64 = 10 * 1024;
-/// Contacts in a row that bring nothing new after which a walk is given up.
+/// Number of consecutive contacts without progress after which a series is abandoned.
 const FRUITLESS_MAX: u64 = 16;
 
-/// A handshake hash of its own for every contact.
+/// Returns a distinct handshake hash for each seed and contact number.
 pub(super) fn handshake(seed: u64, contact: u64) -> [u8; 32] {
     let mut hash = [0; 32];
     hash[..8].copy_from_slice(&seed.to_le_bytes());
@@ -29,11 +29,11 @@ pub(super) fn handshake(seed: u64, contact: u64) -> [u8; 32] {
     hash
 }
 
-/// Two villages whose devices hold what their own people have signed, and a phone that goes from
-/// one to the other until both hold everything.
+/// Runs the `villages` case: two villages start with only their own records, and a phone shuttles
+/// between them until both hold everything.
 ///
 /// # Errors
-/// When a part fails or a person interrupts.
+/// Fails if a step fails, or on interruption.
 pub(super) fn villages(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
     let people = if options.quick { 20 } else { 100 };
     let entries = if options.quick { 10 } else { 50 };
@@ -70,10 +70,10 @@ pub(super) fn villages(options: &Options, facts: &mut Facts, progress: &Progress
     Ok(())
 }
 
-/// Two nodes that differ by many authors and meet for a few kilobytes at a time.
+/// Runs the `contacts` case: two nodes that differ in many authors sync a few kilobytes at a time.
 ///
 /// # Errors
-/// When a part fails or a person interrupts.
+/// Fails if a step fails, or on interruption.
 pub(super) fn contacts(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
     let difference = if options.quick { 100 } else { 1_000 };
     let world = World::new(4, 10 * difference, SHAPE)?;

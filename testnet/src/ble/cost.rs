@@ -1,5 +1,5 @@
-//! What a payment costs on the air, counted with the real link over a perfect radio: the offers of a
-//! payer whom its payee knows, and of one whom it does not.
+//! Counts the Bluetooth writes, notifications and round trips of one payment, using the real link
+//! layer over a lossless radio. Covers payers who are known and unknown to the payee.
 
 use anyhow::{Context, Result, ensure};
 use hundi_people::BANK;
@@ -8,36 +8,37 @@ use hundi_transports::ble::link::{Callee, Event, Link, Setting};
 use hundi_transports::channel::LinkKey;
 use serde::Serialize;
 
-/// ATT MTUs of phones: iOS, Android's usual data length, the largest.
+/// Typical ATT MTUs: iOS, Android's usual data length, and the maximum.
 const MTUS: [usize; 3] = [185, 247, 517];
-/// ATT's own bytes in a write, and the longest value that a stack takes.
+/// ATT header size in a write, in bytes.
 const ATT_BYTES: usize = 3;
+/// Maximum attribute value length that Bluetooth stacks accept, in bytes.
 const VALUE_BYTES_MAX: usize = 510;
-/// A receipt with the payee's key in it, as a message: the longest there is.
+/// Size of the longest response message, in bytes: a receipt that includes the payee's key.
 const ANSWER_BYTES: usize = 243;
-/// Offers as they are with one grant: with all that a stranger needs, and to a payee who has met
-/// payer and bank. `docs/protocol/ble.md` counts them from the protocol's vectors.
+/// Sizes of a single-grant payment offer, as (payee already knows payer and bank, bytes).
+/// `docs/protocol/ble.md` derives them from the protocol's test vectors.
 const OFFERS: [(bool, usize); 2] = [(true, 898), (false, 1_496)];
 
-/// What one offer costs.
+/// Bluetooth cost of sending one offer (a payment with the records needed to verify it).
 #[derive(Clone, Debug, Serialize)]
 pub struct Offer {
-    /// Whether the payee has met the payer and its bank.
+    /// Whether the payee already has the records of the payer and its bank.
     pub payee_knows: bool,
-    /// Its length.
+    /// Size of the offer, in bytes.
     pub bytes: usize,
-    /// Writes of the first message, by MTU.
+    /// ATT writes needed for the offer, as (MTU, count).
     pub writes: Vec<(usize, usize)>,
-    /// Notifications of the answer, by MTU.
+    /// ATT notifications needed for the response, as (MTU, count).
     pub notifications: Vec<(usize, usize)>,
-    /// Flights of the payer until it has its answer.
+    /// Round trips until the payer has the response.
     pub round_trips: usize,
 }
 
-/// Counts.
+/// Counts the cost of each offer size at each MTU.
 ///
 /// # Errors
-/// When a link does not do its part.
+/// Fails if the link does not deliver the response.
 pub fn count() -> Result<Vec<Offer>> {
     OFFERS.iter().map(|(payee_knows, bytes)| of(*payee_knows, *bytes)).collect()
 }
@@ -60,7 +61,7 @@ struct Exchange {
     round_trips: usize,
 }
 
-/// Flights in turns until the payer has its answer.
+/// Exchanges fragments between payer and payee until the payer has the response, and counts them.
 fn exchange(bytes_max: usize, offer: usize) -> Result<Exchange> {
     let key = LinkKey::from_bytes([7; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };

@@ -1,4 +1,4 @@
-//! What came out: one line per scenario, and the figures that were counted or measured.
+//! Report of the Bluetooth tests: each scenario's result, and the measurements.
 
 use super::cost::Offer;
 use crate::town::expect::Expectations;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What people are shown of an offer.
+/// Columns of the table of payment offer costs.
 const OFFER: [&str; 6] = [
     "payee_knows",
     "bytes",
@@ -18,24 +18,24 @@ const OFFER: [&str; 6] = [
     "writes/2/1 as MTU 517",
 ];
 
-/// What became of one scenario.
+/// Result of one Bluetooth scenario.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Held {
-    /// Its name.
+    /// Name of the scenario.
     pub scenario: String,
-    /// Whether everything in it came out as it must.
+    /// Whether the scenario passed.
     pub held: bool,
-    /// What was seen, or what went wrong.
+    /// Summary of the observations, or the error message.
     pub seen: String,
-    /// Milliseconds that it took, in the guest.
+    /// Duration in the guest, in milliseconds.
     pub ms: u64,
-    /// Its figures, by name.
+    /// Measurements, by name.
     #[serde(default)]
     pub figures: BTreeMap<String, u64>,
 }
 
 impl Held {
-    /// Something that should not have happened outside of a scenario.
+    /// Creates a failed result for an error that occurred outside any scenario.
     pub(super) fn broken(scenario: &str, seen: String) -> Self {
         let (scenario, figures) = (scenario.to_owned(), BTreeMap::new());
         Self { scenario, held: false, seen, ms: 0, figures }
@@ -50,17 +50,17 @@ impl fmt::Display for Held {
     }
 }
 
-/// Everything that came out.
+/// Accumulated results of the Bluetooth tests.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
-    /// In the order in which they ended.
+    /// Scenario results, in order of completion.
     pub scenarios: Vec<Held>,
-    /// What offers of a payer cost on the air.
+    /// Bluetooth cost of each kind of payment offer.
     pub offers: Vec<Offer>,
 }
 
 impl Facts {
-    /// One report of all of it: every scenario must have held, and there must be one.
+    /// Builds the report, which passes only if at least one scenario ran and none failed.
     pub(super) fn report(self, elapsed_ms: u64) -> Report {
         let mut expectations = Expectations::default();
         expectations.at_least("scenarios", self.scenarios.len() as u64, 1);
@@ -83,8 +83,8 @@ impl Facts {
             .collect();
         let share = |bearer: &str| {
             let percent = figures.get(&format!("goodput_{bearer}_percent"))?;
-            // As a decimal fraction, from whole percent.
-            hundi_decimal::format(percent, 2).parse::<Value>().ok()
+            // Convert whole percent to a decimal fraction.
+            hundi_decimal::format(*percent, 2).parse::<Value>().ok()
         };
         let facts = json!({
             "scenarios": self.scenarios,

@@ -1,5 +1,5 @@
-//! Inside the guest: plays the scenarios one after the other, and says of each on standard output,
-//! in a line of its own, what became of it.
+//! Guest side of the Bluetooth tests: runs the scenarios in order, and prints one result line for
+//! each on standard output.
 
 mod node;
 mod scenarios;
@@ -14,16 +14,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Instant, SystemTime};
 
-/// Where the guest has what was packed up.
+/// Directory of the test payload (binaries and device data) inside the guest.
 const PAYLOAD: &str = "/payload";
 
-/// What the daemon says, and the guest of it.
+/// Log file of `bluetoothd`, where the guest also records its crashes.
 const DAEMON_LOG: &str = "/tmp/bluetoothd.log";
 
-/// Lines of a log that a failed scenario shows.
+/// Number of log lines printed for a failed scenario.
 const TAIL_LINES: usize = 60;
 
-/// What a scenario saw.
+/// Summary and measurements of a successful scenario.
 #[derive(Debug, Default)]
 struct Seen {
     text: String,
@@ -37,7 +37,7 @@ impl From<String> for Seen {
 }
 
 impl Seen {
-    /// Notes the middle of some times, and the highest.
+    /// Records the median, 95th percentile and maximum of some durations.
     fn spread(&mut self, name: &str, ms: impl Iterator<Item = u64>) {
         let Spread { p50, p95, max, .. } = Spread::of(ms);
         for (of, ms) in [("p50", p50), ("p95", p95), ("max", max)] {
@@ -46,36 +46,37 @@ impl Seen {
     }
 }
 
-/// The guest, as scenarios use it.
+/// Test context shared by the scenarios in the guest.
 #[derive(Debug)]
 struct Guest {
     payload: PathBuf,
-    /// How many nodes have been started: each writes a log of its own.
+    /// Number of nodes started so far, used to give each a unique log file.
     started: u32,
-    /// The logs of those that this scenario has started.
+    /// Log files of the nodes started by the current scenario.
     logs: Vec<PathBuf>,
-    /// Entries of payments that were accepted, with what the bank must make of them.
+    /// IDs of the payments that payees accepted, which the bank must later settle.
     accepted: Vec<String>,
     payments: u64,
-    /// Whether everything that is logged is shown.
+    /// Whether to print the logs of every scenario, not only of failed ones.
     shows_logs: bool,
 }
 
-/// The names of all scenarios.
+/// Returns the names of all scenarios.
 pub(super) fn names() -> Vec<&'static str> {
     Machine::ALL.into_iter().flat_map(|machine| wanted(machine, &[])).collect()
 }
 
-/// The names of a machine's scenarios, of those that are wanted; all if none is named.
+/// Returns the names of a machine's scenarios that are listed in `only`, or all of them if `only`
+/// is empty.
 pub(super) fn wanted(machine: Machine, only: &[String]) -> Vec<&'static str> {
     let names = scenarios::of(machine).iter().map(|(name, _)| *name);
     names.filter(|name| only.is_empty() || only.iter().any(|only| only == name)).collect()
 }
 
-/// Plays the scenarios.
+/// Runs the selected scenarios.
 ///
 /// # Errors
-/// When one does not hold, after all have been played.
+/// Fails, after running all of them, if any scenario failed.
 pub fn run(options: &Play) -> Result<()> {
     let payload = PathBuf::from(PAYLOAD);
     let mut guest = Guest {
@@ -135,7 +136,7 @@ impl Guest {
         self.payload.join(name)
     }
 
-    /// Starts somebody's device on an adapter, reached by nobody but over the air.
+    /// Starts the named person's device on a Bluetooth adapter, with no network peers.
     fn start(&mut self, name: &'static str, adapter: &str, more: &[&str]) -> Result<Node> {
         let args = [&["--ble", adapter, "--reach", "none"], more].concat();
         let node = self.start_plain(name, &args)?;
@@ -150,7 +151,7 @@ impl Guest {
         Node::start(&self.program("hundi"), name, self.dir(name), log, args)
     }
 
-    /// Payer and payee on two adapters.
+    /// Starts a payer and a payee on separate adapters.
     fn pair(&mut self, more: &[&str]) -> Result<(Node, Node)> {
         let payee = self.start("ravi", "hci0", more)?;
         let payer = self.start("asha", "hci1", more)?;
@@ -158,8 +159,8 @@ impl Guest {
     }
 }
 
-/// What a crash, a new version or an impatient person does to BlueZ's daemon. `configuration` is
-/// its `main.conf`, if it is another one.
+/// Kills and restarts `bluetoothd`, as a crash or an upgrade would. If given, `configuration`
+/// replaces its `main.conf`.
 fn restart_bluetoothd(configuration: Option<&str>) -> Result<()> {
     daemon("kill")?;
     if let Some(text) = configuration {
@@ -170,7 +171,7 @@ fn restart_bluetoothd(configuration: Option<&str>) -> Result<()> {
     node::until(|| Ok(has_adapters())).context("the daemon does not come back")
 }
 
-/// Whether the daemon has taken up its adapters.
+/// Returns whether `bluetoothd` has registered both adapters.
 fn has_adapters() -> bool {
     ["hci0", "hci1"].into_iter().all(|adapter| {
         let mut command = Command::new("dbus-send");
@@ -189,7 +190,8 @@ fn daemon(what: &str) -> Result<()> {
     Ok(())
 }
 
-/// How often the daemon has fallen over by itself so far. The guest starts it again, as systems do.
+/// Returns how often `bluetoothd` has crashed. The guest restarts it automatically, as real systems
+/// do.
 fn daemon_falls() -> u64 {
     u64::try_from(count(Path::new(DAEMON_LOG), "bluetoothd fell over")).unwrap_or(u64::MAX)
 }
@@ -198,14 +200,14 @@ fn text(log: &Path) -> String {
     std::fs::read_to_string(log).unwrap_or_default()
 }
 
-/// The end of a log.
+/// Returns the last `TAIL_LINES` lines of a log.
 fn tail(log: &Path) -> String {
     let text = text(log);
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
 }
 
-/// When a line with `what` was last written into a log.
+/// Returns the timestamp of the last log line that contains `what`.
 fn last_logged(log: &Path, what: &str) -> Result<SystemTime> {
     let text = text(log);
     let line = text.lines().rev().find(|line| line.contains(what)).context("nothing is logged")?;
@@ -213,7 +215,7 @@ fn last_logged(log: &Path, what: &str) -> Result<SystemTime> {
     humantime::parse_rfc3339(at).with_context(|| format!("{at} is no time"))
 }
 
-/// How often `what` stands in a log, so far.
+/// Counts the occurrences of `what` in a log.
 fn count(log: &Path, what: &str) -> usize {
     text(log).matches(what).count()
 }

@@ -1,5 +1,5 @@
-//! Packing up, out here: a bank and enrolled devices that all know each other's grants, stopped in
-//! order, and the programs, in a directory that the guest sees as `/payload`.
+//! Builds the directory that the Bluetooth test guest sees as `/payload`: the binaries, and the
+//! data of a cleanly stopped bank and of enrolled devices that hold each other's spending grants.
 
 use super::{Machine, Play};
 use crate::town::expect::wait_until;
@@ -13,24 +13,26 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Who is there: a payer, two payees, a walker, and a cheat whose device is copied.
+/// Test users: a payer, two payees, a traveller, and a double spender whose device is cloned.
 pub(super) const PEOPLE: [&str; 5] = ["asha", "ravi", "sita", "mira", "kiran"];
-/// What needs another stack, and what needs the driver's own program.
+/// Scenarios that need the independent Bluetooth stack.
 const FOREIGN: &[&str] =
     &["foreign-gatt", "foreign-l2cap", "foreign-l2cap-info", "hostile", "three-at-once"];
+/// Scenarios that need the driver's `two_adapters` example.
 const DRIVER: &[&str] = &["floor", "goodput"];
-/// The copy of the cheat's device.
+/// Name of the double spender's cloned device.
 pub(super) const CLONE: &str = "clone";
-/// Memory of the guest: its file system is in it, with the programs.
+/// Guest memory, in megabytes. Must also hold the in-memory file system with the binaries.
 pub(super) const GUEST_MB: u64 = 1_536;
 
 const FUND_MINOR: u64 = 5_000_000;
 const LIMIT_MINOR: u64 = 2_000_000;
-/// Nobody reaches the bank before the end.
+/// Limit on unsettled payments, set to the maximum because devices reach the bank only in the last
+/// scenario.
 const UNSETTLED_MAX: u8 = u8::MAX;
 const TOWN: Place = Place::At("the bank's town");
 
-/// Makes the payload in `dir`.
+/// Builds the payload under `dir`, and returns its path.
 pub(super) fn pack(dir: &Path, binaries: &Binaries, play: &Play) -> Result<PathBuf> {
     let town = dir.join("town");
     fs::create_dir_all(&town).with_context(|| format!("cannot make {}", town.display()))?;
@@ -51,7 +53,8 @@ pub(super) fn pack(dir: &Path, binaries: &Binaries, play: &Play) -> Result<PathB
     for (name, program) in programs.into_iter().chain([("hundi-judges", &own)]) {
         strip(program, &payload.join(name))?;
     }
-    // Each takes time, and what is not Rust takes the network: not for those who want neither.
+    // Package these only when a selected scenario needs them: both are slow, and the Python client
+    // needs the network.
     for (what, needed_by) in [("pack-foreign", FOREIGN), ("pack-driver", DRIVER)] {
         let needs = |name: &String| needed_by.contains(&name.as_str());
         if play.only.is_empty() || play.only.iter().any(needs) {
@@ -62,7 +65,7 @@ pub(super) fn pack(dir: &Path, binaries: &Binaries, play: &Play) -> Result<PathB
     Ok(payload)
 }
 
-/// Has the payload play these scenarios in that machine.
+/// Writes the payload's radio configuration and startup script for the given machine and scenarios.
 pub(super) fn prepare(payload: &Path, machine: Machine, names: &[&str], play: &Play) -> Result<()> {
     let radio = payload.join("radio");
     match machine {
@@ -87,7 +90,7 @@ pub(super) fn prepare(payload: &Path, machine: Machine, names: &[&str], play: &P
     fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).context("the script's mode")
 }
 
-/// Gives everybody an account and a grant, and waits until everybody knows of everybody.
+/// Gives every device an account and a spending grant, and waits until all have synced.
 fn enrol(world: &mut World) -> Result<()> {
     let moves: Vec<_> = (0..world.devices.len()).map(|device| (device, TOWN)).collect();
     world.place(&moves, Some(TOWN))?;
@@ -111,7 +114,7 @@ fn enrol(world: &mut World) -> Result<()> {
     Ok(())
 }
 
-/// A program without what only a debugger reads: the guest's disk is its memory.
+/// Copies a binary without its debug symbols, because the guest's file system is in memory.
 fn strip(program: &Path, to: &Path) -> Result<()> {
     let status = Command::new("strip").arg("-o").arg(to).arg(program).status();
     let status = status.context("strip is missing: install the package binutils")?;

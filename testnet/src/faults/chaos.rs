@@ -1,8 +1,7 @@
-//! Chaos: real programs under load, killed at random instants, stopped and continued, with a full
-//! disk, with their power cut, with damaged stores. What the clients were told is the measure:
-//! everything acknowledged must be there, nothing may contradict itself, every program must start
-//! again or say why not, and the books must hold. Where a kill fell is judged afterwards, by what
-//! had been answered and what is in the store: many must fall between the two.
+//! Chaos test: subjects real processes under load to random kills, pauses, full disks, power cuts
+//! and store corruption. Every acknowledged write must survive, no data may be inconsistent, every
+//! process must restart or explain why it cannot, and the accounts must balance. Each kill is
+//! classified afterwards, and enough of them must fall between a write and its acknowledgement.
 
 mod damage;
 mod facts;
@@ -28,43 +27,44 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use town::Town;
 
-/// What every payment is about, minor units.
+/// Amount of every payment, in minor units.
 const EACH_MINOR: u64 = 125;
-/// A stop after so many kills, and a power cut after so many.
+/// Number of kills between pauses (SIGSTOP).
 const KILLS_PER_STOP: u64 = 4;
 const KILLS_PER_POWER_CUT: u64 = 6;
-/// A full disk after so many kills, the first one early: short runs have it, too.
+/// Number of kills between full-disk faults.
 const KILLS_PER_FULL_DISK: u64 = 20;
+/// Kill count at which the disk first fills up. Early, so that short runs include it.
 const FIRST_FULL_DISK: u64 = 4;
-/// A damaged store for so many kills, and so many at least.
+/// Number of kills per corrupted store in the final phase.
 const KILLS_PER_CORRUPTION: u64 = 2;
 const CORRUPTIONS_MIN: u64 = 8;
-/// Kills between two lines of progress.
+/// Number of kills between progress messages.
 const KILLS_PER_LINE: u64 = 10;
 
-/// How long it goes on.
+/// Stop condition of a chaos run.
 #[derive(Clone, Copy, Debug)]
 pub enum Until {
-    /// So many kills.
+    /// Stop after this many kills.
     Kills(u64),
-    /// As many as fit into the time.
+    /// Stop after this much time.
     Elapsed(Duration),
 }
 
-/// How chaos runs.
+/// Options for a chaos run.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// Chooses victims and instants.
+    /// PRNG seed for the targets and timing of faults.
     pub seed: u64,
-    /// How long it goes on.
+    /// When to stop injecting faults.
     pub until: Until,
 }
 
-/// Runs chaos.
+/// Runs the chaos test.
 ///
 /// # Errors
-/// When the machine lacks something, or a person interrupts. What the programs do wrong is in the
-/// report.
+/// Fails if a prerequisite is missing, or on interruption. Failures of the processes under test are
+/// listed in the report instead.
 pub fn run(options: &Options) -> Result<Report> {
     let start = Instant::now();
     let progress = Progress::new(start);
@@ -97,14 +97,14 @@ pub fn run(options: &Options) -> Result<Report> {
     drop(town);
     let report = facts.report(options.seed, expectations, progress.elapsed_ms());
     if !report.held() {
-        // What is there is what somebody has to look at.
+        // Keep the directory for debugging.
         let dir = dir.keep();
         progress.say(&format!("logs, and stores or the image of their disk: {}", dir.display()));
     }
     Ok(report)
 }
 
-/// The rough part.
+/// Injects faults under load until the stop condition is met.
 fn live(chaos: &mut Chaos, options: &Options, start: Instant, progress: &Progress) -> Result<()> {
     let is_over = |kills| match options.until {
         Until::Kills(count) => kills >= count,
@@ -133,7 +133,7 @@ fn live(chaos: &mut Chaos, options: &Options, start: Instant, progress: &Progres
     Ok(())
 }
 
-/// Stops everybody, audits what lies there, and damages copies of it.
+/// Stops every process, audits the stores offline, and runs the corruption tests on copies of them.
 fn after(
     town: &mut Town,
     homes: &Homes,

@@ -1,9 +1,10 @@
-//! Power cuts under load, of a device's store and of a bank's: a writer says what it has begun and
-//! what is durable, the power goes, and when it is back everything acknowledged must be there,
-//! every batch whole, every store open. Two thirds of the cuts fall between the moment when a batch
-//! is in the store and its acknowledgement, because the writer is held there; the rest fall
-//! wherever it is. Between the cuts the writer is killed, and the power stays. Without the barrier
-//! the same rig must find losses, or it sees nothing.
+//! Power-cut tests for the device store and the bank's journal. A writer process reports each batch
+//! that it begins and completes, and then its disk loses power. Afterwards the store must open,
+//! with every acknowledged batch present and no partial batch.
+//!
+//! For two thirds of the cuts, the writer is paused between writing a batch and acknowledging it;
+//! the rest come at random times. Between cuts, the writer is also killed with the power on. With
+//! fsync disabled the test must detect losses, which shows that it works.
 
 mod books;
 mod contents;
@@ -26,16 +27,16 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use writer::{Hold, Said, Writer, WriterOptions};
 
-/// Bytes of a disk.
+/// Size of the disk image, in bytes.
 const DISK_BYTES: u64 = 96 << 20;
-/// Cuts that one store lives through before a new one begins: creating one is cut as well, and what
-/// a cut must be compared with stays short.
+/// Number of cuts before starting on a new store. Keeps the expected state small, and also exposes
+/// store creation to cuts.
 const CUTS_PER_STORE: u64 = 12;
-/// Batches before a cut, at most.
+/// Maximum number of batches before a cut.
 const BATCHES_MAX: u64 = 60;
-/// A writer goes on for so long after its last acknowledgement, at most, microseconds.
+/// Maximum delay from the last awaited acknowledgement to the cut or kill, in microseconds.
 const WAIT_US_MAX: u64 = 3_000;
-/// Batches before a cut without the barrier: enough that some of them must be lost.
+/// Number of batches before a cut with fsync disabled. Enough that some must be lost.
 const BATCHES_WITHOUT_BARRIER: u64 = 100;
 
 /// The store under test.
@@ -56,22 +57,22 @@ impl StoreKind {
     }
 }
 
-/// How the rig runs.
+/// Options for the power-cut test.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// Power cuts of each store.
+    /// Number of power cuts per store.
     pub cuts: u64,
-    /// Chooses the instants.
+    /// PRNG seed for the timing of cuts.
     pub seed: u64,
-    /// Whether the stores make anything durable.
+    /// Whether the stores fsync their writes. Disable it to check that the test detects data loss.
     pub barrier: bool,
 }
 
-/// Cuts the power of both stores as often as the options say.
+/// Runs the power-cut test on both kinds of store.
 ///
 /// # Errors
-/// When the machine lacks what the rig needs, or a person interrupts. What the stores do wrong is
-/// in the report.
+/// Fails if a prerequisite is missing, or on interruption. Store failures are listed in the report
+/// instead.
 pub fn run(options: &Options) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let node = cut_often(StoreKind::Node, options, &progress)?;
@@ -89,7 +90,7 @@ fn cut_often(kind: StoreKind, options: &Options, progress: &Progress) -> Result<
         if round > 0 && (round.is_multiple_of(CUTS_PER_STORE) || !options.barrier) {
             rig = Rig::new(kind)?;
         }
-        // The first cut of a store may fall while it is made.
+        // Skip the preliminary kill on a new store, so that the cut can hit its creation.
         let begins = options.barrier && round.is_multiple_of(CUTS_PER_STORE);
         let killed = if begins { Ok(()) } else { rig.kill(&mut dice, &mut counts)? };
         let verdict = match killed {
@@ -100,7 +101,8 @@ fn cut_often(kind: StoreKind, options: &Options, progress: &Progress) -> Result<
             let line = format!("{} store, cut {}: {failure}", kind.word(), round + 1);
             progress.say(&line);
             counts.note(&failure, line);
-            // What it holds is no measure for the cuts to come, and is for somebody to look at.
+            // The failed store is no baseline for later cuts. Start a new one, and keep the old for
+            // debugging.
             let failed = std::mem::replace(&mut rig, Rig::new(kind)?);
             if options.barrier {
                 progress.say(&format!("its disk is kept in {}", failed.keep().display()));
@@ -110,10 +112,10 @@ fn cut_often(kind: StoreKind, options: &Options, progress: &Progress) -> Result<
     Ok(counts)
 }
 
-/// A disk, the store on it, and what must be in that store.
+/// Test fixture: a loop disk, the store on it, and a model of the store's expected contents.
 struct Rig {
     kind: StoreKind,
-    // Unmounted before its directory goes.
+    // Drop order: the disk must be unmounted before its directory is removed.
     disk: Disk,
     dir: tempfile::TempDir,
     model: Box<dyn Model>,
@@ -127,8 +129,9 @@ impl Rig {
         Ok(Self { kind, disk, dir, model: model(kind)? })
     }
 
-    /// Has a writer make some batches durable, kills it a while later, while the power stays, and looks at what is
-    /// there. What is not synced after them must be missed, and not only be a store that never came to be.
+    /// Lets a writer persist some batches, kills it with the power on, and verifies the store. This
+    /// also ensures that the store exists, so that a later cut without fsync shows up as lost
+    /// batches.
     fn kill(&mut self, dice: &mut ChaCha8Rng, counts: &mut Counts) -> Result<Result<(), Failure>> {
         let dir = self.store_dir();
         let options =
@@ -149,13 +152,13 @@ impl Rig {
         self.disk.root().join("store")
     }
 
-    /// Leaves the image of its disk.
+    /// Unmounts the disk and keeps its image. Returns the image's directory.
     fn keep(self) -> PathBuf {
         drop(self.disk);
         self.dir.keep()
     }
 
-    /// One cut: has a writer write, cuts, and looks at what is there when the power is back.
+    /// Starts a writer, cuts the power, remounts the disk and verifies the store.
     fn cut(
         &mut self,
         round: u64,
@@ -177,13 +180,13 @@ impl Rig {
         match hold {
             None if barrier => {
                 writer.hear_acknowledged(times);
-                // Anywhere in the batch that follows.
+                // Cut at a random point in the following batches.
                 std::thread::sleep(Duration::from_micros(dice.next_u64() % WAIT_US_MAX));
             }
             None => writer.hear_acknowledged(BATCHES_WITHOUT_BARRIER),
             Some(_) => while !writer.said.held && writer.hear() {},
         }
-        // After the cut a writer that runs on must fail; before it, it must not.
+        // Only a failure before the cut counts: afterwards the writer is expected to fail.
         let failed = writer.said.failed.clone();
         cutter.cut()?;
         let said = writer.kill()?;
@@ -195,7 +198,7 @@ impl Rig {
         Ok(self.look(&dir, &said, counts))
     }
 
-    /// What is there now, compared with what was said.
+    /// Verifies the store against the writer's reported progress, and updates the counters.
     fn look(&mut self, dir: &Path, said: &Said, counts: &mut Counts) -> Result<(), Failure> {
         let before = self.model.done();
         let found = self.model.verify(dir, said)?;

@@ -1,5 +1,5 @@
-//! A real browser: headless Chromium, told what to do as a person would, by its driver's protocol (WebDriver). Needs
-//! `chromedriver` and `chromium`. It uses `chromium-headless-shell` where that is installed, which takes much less CPU time.
+//! Drives headless Chromium over WebDriver. Requires `chromedriver` and `chromium`. Uses
+//! `chromium-headless-shell` if it is installed, because it needs much less CPU time.
 
 use crate::harness::road::Road;
 use crate::town::process::{LOOK_EVERY, pause};
@@ -14,16 +14,18 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Instant;
 
-/// Not Debian's script of that name in `/usr/bin`: the driver would kill only the script, and leave the browser running.
+/// Path of the headless shell binary. Bypasses Debian's wrapper script in `/usr/bin`, because the
+/// driver would kill only the script and leave the browser running.
 const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
-/// What the driver says when it listens.
+/// Text that precedes the port number in `chromedriver`'s startup output.
 const LISTENS: &str = "successfully on port ";
-/// A host on this machine that browsers take for another one.
+/// A host name that resolves to this machine, but that browsers treat as an insecure remote origin.
 pub const INSECURE: &str = "pay.example";
-/// How elements are named in the protocol.
+/// JSON key of an element reference in the WebDriver protocol.
 const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
 
-/// Aims at an element. The driver finds its place first and taps later: if the page has moved meanwhile, the tap reaches nothing.
+/// JavaScript that marks an element as the click target and cancels clicks that miss it. WebDriver
+/// locates an element before clicking, so a layout shift in between could hit another one.
 const AIM: &str = "const [element] = arguments;
     // The driver does not scroll an element out from under the sticky bottom bar.
     const { x, y, width, height } = element.getBoundingClientRect();
@@ -36,31 +38,33 @@ const AIM: &str = "const [element] = arguments;
         tap.stopImmediatePropagation();
     }, true);
     window.aim = element.disabled ? null : element";
-/// Whether the tap has reached it. A page that it has led to knows of no aim.
+/// JavaScript that returns whether the click reached its target. Also true after a navigation,
+/// because the new page has no target.
 const HAS_HIT: &str = "const hit = !window.aim; if (!hit) window.aim = null; return hit";
 
-/// The browser's driver, one process for everybody here who uses it at the time.
+/// Handle to a `chromedriver` process, which concurrent tests share by default.
 #[derive(Debug)]
 pub struct Driver {
     process: Arc<Listening>,
     agent: ureq::Agent,
-    /// Whether it starts the headless shell, and not its default browser.
+    /// Whether to start the headless shell instead of the full browser.
     uses_shell: bool,
 }
 
 #[derive(Debug)]
 struct Listening {
     child: Child,
-    /// It ends when nobody can hear it.
+    /// Kept open, because `chromedriver` exits when its output is closed.
     _output: BufReader<ChildStdout>,
     base: String,
 }
 
-/// How often it is started: the port that it takes for IPv4 may be somebody's for IPv6, and then it ends.
+/// Number of attempts to start `chromedriver`. It exits if the port it picks for IPv4 is already in
+/// use for IPv6.
 const STARTS: usize = 10;
 
 impl Listening {
-    /// Starts it on a free port.
+    /// Starts `chromedriver` on a free port.
     fn start() -> Result<Self> {
         let mut said = String::new();
         for _ in 0..STARTS {
@@ -84,10 +88,10 @@ impl Listening {
 }
 
 impl Driver {
-    /// Starts it, unless it runs.
+    /// Returns a handle to the shared `chromedriver`, starting it if necessary.
     ///
     /// # Errors
-    /// When it is not there.
+    /// Fails if `chromedriver` is missing or does not start.
     pub fn start() -> Result<Self> {
         static SHARED: Mutex<Weak<Listening>> = Mutex::new(Weak::new());
         let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -99,10 +103,10 @@ impl Driver {
         Ok(Self::of(process))
     }
 
-    /// Starts one that nobody else uses: its browsers are in the network namespace of this thread.
+    /// Starts a private `chromedriver`, whose browsers run in this thread's network namespace.
     ///
     /// # Errors
-    /// When it is not there.
+    /// Fails if `chromedriver` is missing or does not start.
     pub fn alone() -> Result<Self> {
         Ok(Self::of(Arc::new(Listening::start()?)))
     }
@@ -113,24 +117,25 @@ impl Driver {
         Self { process, agent, uses_shell: Path::new(HEADLESS_SHELL).is_file() }
     }
 
-    /// Uses the full browser: the headless shell has no push messages and does not freeze tabs.
+    /// Selects the full browser, because the headless shell lacks push messages and tab freezing.
     #[must_use]
     pub fn full(self) -> Self {
         Self { uses_shell: false, ..self }
     }
 
-    /// Opens a window of that size, in light or dark.
+    /// Opens a window of the given size, in light or dark mode.
     ///
     /// # Errors
-    /// When the browser does not start.
+    /// Fails if the browser does not start.
     pub fn open(&self, size: (u32, u32), dark: bool) -> Result<Window<'_>> {
         self.open_with(size, dark, None)
     }
 
-    /// The same, for somebody who reaches a server by a road of its own. The browser takes that server for one on the internet.
+    /// Opens a window whose connections to the server go through the TCP proxy `road`. The browser
+    /// treats the server as a public internet host.
     ///
     /// # Errors
-    /// When the browser does not start.
+    /// Fails if the browser does not start.
     pub fn open_by(&self, size: (u32, u32), road: &Road) -> Result<Window<'_>> {
         let rules = [
             format!("--host-resolver-rules=MAP {} {}", road.to, road.from),
@@ -139,17 +144,19 @@ impl Driver {
         self.open_in(size, false, None, &rules)
     }
 
-    /// The same with a camera that sees a film ([`crate::harness::camera`]).
+    /// Opens a window, optionally with a fake camera that plays the video file `film` (see
+    /// [`crate::harness::camera`]).
     ///
     /// # Errors
-    /// When the browser does not start.
+    /// Fails if the browser does not start.
     pub fn open_with(
         &self,
         size: (u32, u32),
         dark: bool,
         film: Option<&Path>,
     ) -> Result<Window<'_>> {
-        // A name that is no loopback address for the browser: there it keeps nothing without TLS.
+        // Map a non-loopback name to this machine. Without TLS, the browser treats it as an
+        // insecure context.
         self.open_in(size, dark, film, &[format!("--host-resolver-rules=MAP {INSECURE} 127.0.0.1")])
     }
 
@@ -170,7 +177,7 @@ impl Driver {
         arguments.extend_from_slice(rules);
         arguments.extend(dark.then(|| "--force-dark-mode".to_owned()));
         if let Some(film) = film {
-            // Nobody is there to allow the camera.
+            // Grant camera access without a prompt.
             arguments.push("--use-fake-ui-for-media-stream".to_owned());
             arguments.push("--use-fake-device-for-media-stream".to_owned());
             arguments.push(format!("--use-file-for-fake-video-capture={}", film.display()));
@@ -181,7 +188,7 @@ impl Driver {
         if self.uses_shell {
             options["binary"] = json!(HEADLESS_SHELL);
         }
-        // A busy machine takes its time over what a test has a page do.
+        // Use a long script timeout, for heavily loaded machines.
         let timeouts = json!({ "script": PATIENCE.as_millis() });
         let always = json!({ "goog:chromeOptions": options, "timeouts": timeouts });
         let wanted = json!({ "capabilities": { "alwaysMatch": always } });
@@ -209,7 +216,7 @@ impl Drop for Listening {
     }
 }
 
-/// One window, with a profile of its own.
+/// A browser window with its own profile.
 #[derive(Debug)]
 pub struct Window<'d> {
     driver: &'d Driver,
@@ -221,7 +228,7 @@ impl Window<'_> {
         self.driver.ask(&format!("{}{path}", self.session), body)
     }
 
-    /// Has it keep passkeys, as a phone does whose owner always shows a finger.
+    /// Adds a virtual passkey authenticator whose user verification always succeeds.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -233,7 +240,7 @@ impl Window<'_> {
         self.ask("/webauthn/authenticator", Some(&device)).map(drop)
     }
 
-    /// Says yes or no to what the browser would ask about this page.
+    /// Grants or denies a browser permission for this page.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -243,7 +250,7 @@ impl Window<'_> {
         self.ask("/permissions", Some(&answer)).map(drop)
     }
 
-    /// Goes to an address.
+    /// Navigates to a URL.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -251,7 +258,7 @@ impl Window<'_> {
         self.ask("/url", Some(&json!({ "url": url }))).map(drop)
     }
 
-    /// Loads the page again, and waits until it has come.
+    /// Reloads the page, and waits until it has loaded.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -259,7 +266,8 @@ impl Window<'_> {
         self.ask("/refresh", Some(&json!({}))).map(drop)
     }
 
-    /// From now on talks to the frame with that number; to the page itself for none.
+    /// Directs later commands to the frame with the given index, or to the top-level page for
+    /// `None`.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -267,48 +275,50 @@ impl Window<'_> {
         self.ask("/frame", Some(&json!({ "id": frame }))).map(drop)
     }
 
-    /// Runs a script in the page.
+    /// Runs JavaScript in the page, and returns its result.
     ///
     /// # Errors
-    /// When the browser refuses or has gone.
+    /// Fails if the browser returns an error or has exited.
     pub fn run(&self, script: &str) -> Result<Value> {
         self.ask("/execute/sync", Some(&json!({ "script": script, "args": [] })))
     }
 
-    /// All text that a person reads.
+    /// Returns the page's visible text.
     ///
     /// # Errors
     /// See [`Window::run`].
     pub fn text(&self) -> Result<String> {
-        // A page that loads itself anew has no body for a moment, or leaves before it has answered.
+        // A reloading page briefly has no body, or may unload before the script returns.
         match self.run("return document.body?.innerText") {
             Err(error) if is_left(&error) => Ok(String::new()),
             text => Ok(text?.as_str().unwrap_or_default().to_owned()),
         }
     }
 
-    /// Waits until a person reads that.
+    /// Waits until the page's visible text contains `what`.
     ///
     /// # Errors
-    /// When it does not come.
+    /// Fails on timeout.
     pub fn sees(&self, what: &str) -> Result<()> {
         self.until(|| Ok(self.text()?.contains(what)), what)
     }
 
-    /// Waits until the wallet holds its owner's name card, which follows its first limit.
+    /// Waits until the wallet has its owner's bank-signed name card, which arrives after the first
+    /// offline limit.
     ///
     /// # Errors
-    /// When it does not arrive.
+    /// Fails on timeout.
     pub fn has_name(&self) -> Result<()> {
         let name = "return import('/page/device.js').then(({ ask }) => ask('/v1/balance'))
             .then((it) => it.name, () => null)";
         self.until(|| Ok(self.run(name)?.is_string()), "its name card")
     }
 
-    /// Waits for a button with that on it, and presses it; a key of a keypad has nothing else on it.
+    /// Waits for a button whose text contains `what`, and clicks it. A single character, such as a
+    /// keypad key, must match exactly.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if no such button appears.
     pub fn press(&self, what: &str) -> Result<()> {
         let what = quoted(what);
         let path = format!(
@@ -318,16 +328,16 @@ impl Window<'_> {
             let aim = json!({ "script": AIM, "args": [{ ELEMENT: element }] });
             self.ask("/execute/sync", Some(&aim))?;
             let tapped = self.ask(&format!("/element/{element}/click"), Some(&json!({})));
-            // Only a page that is being left cannot say it.
+            // The check fails only while the page is navigating away, which counts as a hit.
             let has_hit = self.run(HAS_HIT).map_or(true, |hit| hit != false);
             tapped.map(|_| has_hit)
         })
     }
 
-    /// Types into what a selector finds.
+    /// Types `text` into the element that matches a CSS selector.
     ///
     /// # Errors
-    /// When there is nothing.
+    /// Fails if no such element appears.
     pub fn write(&self, selector: &str, text: &str) -> Result<()> {
         self.act("css selector", selector, |element| {
             let typed = json!({ "text": text });
@@ -335,7 +345,8 @@ impl Window<'_> {
         })
     }
 
-    /// Does something to an element, and again if the page has moved it or put another one in its place meanwhile.
+    /// Performs an action on an element, retrying if the page has moved or replaced the element in
+    /// the meantime.
     fn act(&self, using: &str, what: &str, how: impl Fn(&str) -> Result<bool>) -> Result<()> {
         let act = || match how(&self.find(using, what)?) {
             Err(error) if is_gone(&error) => Ok(false),
@@ -344,7 +355,7 @@ impl Window<'_> {
         self.until(act, what)
     }
 
-    /// Opens another tab of the same browser, and goes on there. Returns both: this one and the new one.
+    /// Opens a new tab and switches to it. Returns the handles of the previous tab and the new one.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -357,7 +368,7 @@ impl Window<'_> {
         Ok(both)
     }
 
-    /// Goes on in that tab, which people see from now on.
+    /// Switches to the given tab, and brings it to the front.
     ///
     /// # Errors
     /// See [`Window::run`].
@@ -366,18 +377,18 @@ impl Window<'_> {
         self.command("Page.bringToFront", &json!({}))
     }
 
-    /// Has the browser do what only it can, by the protocol of its own tools.
+    /// Sends a command over the browser's debugging protocol (CDP).
     ///
     /// # Errors
-    /// When it refuses.
+    /// Fails if the browser rejects the command.
     pub fn command(&self, name: &str, parts: &Value) -> Result<()> {
         self.ask("/goog/cdp/execute", Some(&json!({ "cmd": name, "params": parts }))).map(drop)
     }
 
-    /// Takes a picture of what a selector finds, or of the window.
+    /// Saves a screenshot of the element that matches a CSS selector, or of the whole window.
     ///
     /// # Errors
-    /// When it cannot be taken or written.
+    /// Fails if the screenshot cannot be taken or written.
     pub fn picture(&self, selector: Option<&str>, file: &Path) -> Result<()> {
         let path = match selector {
             Some(selector) => {
@@ -404,10 +415,10 @@ impl Window<'_> {
         found.with_context(|| format!("no {what}"))
     }
 
-    /// Waits until the page is as said.
+    /// Polls until `holds` returns true. `what` describes the condition in the error message.
     ///
     /// # Errors
-    /// When that does not come.
+    /// Fails on timeout, or if `holds` fails.
     pub fn until(&self, mut holds: impl FnMut() -> Result<bool>, what: &str) -> Result<()> {
         let deadline = Instant::now() + PATIENCE / 10;
         while !holds()? {
@@ -428,7 +439,7 @@ impl Drop for Window<'_> {
     }
 }
 
-/// Whether a page had put something else in an element's place.
+/// Returns whether an error means that the element was replaced, hidden or covered.
 fn is_gone(error: &anyhow::Error) -> bool {
     let said = error.to_string();
     ["stale element", "element not interactable", "click intercepted"]
@@ -436,13 +447,13 @@ fn is_gone(error: &anyhow::Error) -> bool {
         .any(|it| said.contains(it))
 }
 
-/// Whether another page came while this one was asked.
+/// Returns whether an error means that the page navigated away during the command.
 fn is_left(error: &anyhow::Error) -> bool {
     let said = error.to_string();
     ["navigat", "unloaded", "execution context"].iter().any(|it| said.contains(it))
 }
 
-/// A text as XPath has it.
+/// Quotes text as an XPath string expression.
 fn quoted(text: &str) -> String {
     let parts: Vec<String> = text.split('\'').map(|part| format!("'{part}'")).collect();
     if parts.len() == 1 { parts.concat() } else { format!("concat({})", parts.join(", \"'\", ")) }

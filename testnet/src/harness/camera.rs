@@ -1,4 +1,5 @@
-//! A camera that sees what a test wants: codes, one after another, as a film that a browser takes for its camera.
+//! Fake camera input: writes a sequence of QR codes to a video file that Chromium plays as its
+//! camera.
 
 use anyhow::{Context, Result, anyhow};
 use qrcode::{Color, EcLevel, QrCode};
@@ -6,19 +7,20 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-/// What a cheap camera gives.
+/// Frame size of a cheap camera, in pixels.
 const SIZE: (usize, usize) = (640, 480);
-/// Pictures of each code.
+/// Number of frames for which each QR code is shown.
 const PICTURES: usize = 5;
 const DARK: u8 = 40;
 const LIGHT: u8 = 210;
-/// Neither red nor blue.
+/// Neutral chroma value, also used as the brightness of a blank frame.
 const GREY: u8 = 128;
 
-/// Films these codes, again and again; a grey wall for none. The browser reads the file anew whenever the camera opens.
+/// Writes a video of the given QR codes, or of a blank frame if there are none. The browser loops
+/// the video, and rereads the file whenever the camera opens.
 ///
 /// # Errors
-/// When a code is too long, or the file cannot be written.
+/// Fails if a code is too long, or the file cannot be written.
 pub fn film(path: &Path, codes: &[&str]) -> Result<()> {
     let shots = codes.iter().map(|code| picture(code)).collect::<Result<Vec<_>>>()?;
     write(path, shots)
@@ -38,7 +40,8 @@ pub fn film_blurred(path: &Path, codes: &[&str]) -> Result<()> {
     write(path, shots)
 }
 
-/// Shrinks a picture to three quarters, turns it by `tilt` radians, and blurs it by about 1.4 pixels.
+/// Scales an image to 75 %, rotates it by `tilt` radians, blurs it by about 1.4 pixels and adds
+/// noise.
 #[expect(clippy::float_arithmetic, reason = "pixels, not money")]
 fn degrade(sharp: &[u8], tilt: f32) -> Vec<u8> {
     let (width, height) = SIZE;
@@ -81,7 +84,7 @@ fn write(path: &Path, shots: Vec<Vec<u8>>) -> Result<()> {
     file.flush().with_context(failed)
 }
 
-/// How bright each point of a picture of a code is.
+/// Renders `text` as a QR code in a greyscale frame.
 fn picture(text: &str) -> Result<Vec<u8>> {
     let code = QrCode::with_error_correction_level(text, EcLevel::L)
         .map_err(|error| anyhow!("no code for {} characters: {error}", text.len()))?;

@@ -1,4 +1,5 @@
-//! A bank's counter for phones that are pages: a real gateway, real browsers, papers and digits.
+//! Test fixture for the web wallet: a real gateway, and helpers that onboard customers in real
+//! browsers.
 
 use crate::harness::browser::{Driver, Window};
 use crate::town::paths::{self, Binaries};
@@ -11,28 +12,28 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
-/// A small phone.
+/// Viewport of a small phone, in CSS pixels.
 pub const PHONE: (u32, u32) = (360, 640);
-/// What everybody begins with, and may promise at any time.
+/// Opening balance of each invited customer, in minor units.
 const FUND_MINOR: u64 = 500_000;
 const LIMIT_MINOR: u64 = 100_000;
 
-/// A bank that phones reach.
+/// A test bank: a running gateway that serves the web wallet.
 #[derive(Debug)]
 pub struct Counter {
-    // It ends before its directory.
+    // Drop order: the gateway must stop before its directory is removed.
     pub(crate) gateway: Process,
-    /// The file from which a device learns its network.
+    /// Path of the genesis file, which defines the network for a new device.
     pub(crate) genesis: PathBuf,
     args: Vec<String>,
     dir: TempDir,
 }
 
 impl Counter {
-    /// Opens a bank with the page that `hundi-testnet page` has made.
+    /// Creates and starts a bank that serves the web wallet built by `hundi-testnet page`.
     ///
     /// # Errors
-    /// When a part is missing or does not start.
+    /// Fails if the wallet or a binary is missing, or the gateway does not start.
     pub fn open() -> Result<Self> {
         let page = paths::page()?.join("hundi.wasm");
         ensure!(page.is_file(), "{} is missing: run `hundi-testnet page`", page.display());
@@ -41,7 +42,7 @@ impl Counter {
         let init = ["init", "--network", "village", "--bank", "1", "--name", "Saraswati Bank"];
         let made: Value = run_json(&binaries.gateway, &home, &init)?;
         let genesis = made["genesis"].as_str().context("a bank has a network")?.into();
-        // One address for good: a wallet belongs to it.
+        // Keep one address across restarts, because a wallet's storage is tied to its origin.
         let people = own_address().to_string();
         let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--people", &people].map(str::to_owned);
         let gateway =
@@ -49,20 +50,20 @@ impl Counter {
         Ok(Self { gateway, genesis, args: args.into(), dir })
     }
 
-    /// Where phones reach it.
+    /// Returns the address of the public listener, to which phones connect.
     ///
     /// # Errors
-    /// When that is no address.
+    /// Fails if the configured address cannot be parsed.
     pub fn people(&self) -> Result<SocketAddr> {
         Ok(self.args.last().context("phones reach it")?.parse()?)
     }
 
-    /// The gateway's API.
+    /// Returns a client for the gateway's staff API.
     pub fn client(&self) -> &Client {
         self.gateway.client()
     }
 
-    /// A directory for whatever is needed beside the bank's own, which is `bank` in it.
+    /// Returns the fixture's temporary directory. The bank's data is in its `bank` subdirectory.
     pub fn dir(&self) -> &Path {
         self.dir.path()
     }
@@ -70,33 +71,33 @@ impl Counter {
     /// Stops the gateway.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be stopped.
     pub fn close(&mut self) -> Result<()> {
         self.gateway.stop()
     }
 
-    /// Starts it again, at the same address.
+    /// Restarts the gateway at the same public address.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the gateway does not start.
     pub fn reopen(&mut self) -> Result<()> {
         let (home, log) = (self.dir.path().join("bank"), self.dir.path().join("bank.log"));
         self.gateway = Process::start(&Binaries::find()?.gateway, &home, &log, &self.args)?;
         Ok(())
     }
 
-    /// Serves another page from now on.
+    /// Restarts the gateway to serve the web wallet from the directory `page`.
     ///
     /// # Errors
-    /// When the gateway does not stop or start.
+    /// Fails if the gateway does not stop or start.
     pub fn serve(&mut self, page: &Path) -> Result<()> {
         self.set(&format!("people_page = {page:?}"))
     }
 
-    /// Runs with more settings from now on.
+    /// Appends `settings` to `gateway.toml`, and restarts the gateway.
     ///
     /// # Errors
-    /// When the gateway does not stop or start.
+    /// Fails if the gateway does not stop or start.
     pub fn set(&mut self, settings: &str) -> Result<()> {
         self.close()?;
         let file = self.dir().join("bank/gateway.toml");
@@ -105,20 +106,20 @@ impl Counter {
         self.reopen()
     }
 
-    /// Invites somebody, who opens the page.
+    /// Invites a new customer, and opens the invitation in a new browser window.
     ///
     /// # Errors
-    /// When the page does not say so.
+    /// Fails if the invitation screen does not appear.
     pub fn arrive<'d>(&self, driver: &'d Driver, name: &str, dark: bool) -> Result<Window<'d>> {
         let window = driver.open(PHONE, dark)?;
         self.invite(&window, name)?;
         Ok(window)
     }
 
-    /// Invites somebody with a phone of their own.
+    /// Invites a new customer, and opens the invitation in an existing window.
     ///
     /// # Errors
-    /// When the page does not say so.
+    /// Fails if the invitation screen does not appear.
     pub fn invite(&self, window: &Window<'_>, name: &str) -> Result<()> {
         let invitation =
             json!({ "name": name, "limit_minor": LIMIT_MINOR, "fund_minor": FUND_MINOR });
@@ -127,20 +128,22 @@ impl Counter {
         window.sees("Saraswati Bank invites you")
     }
 
-    /// Has somebody join who has arrived, and compares the digits; `look` is called while they are shown.
+    /// Completes onboarding from the invitation screen, and waits for the offline limit and name
+    /// card. Calls `look` while the confirmation digits are shown.
     ///
     /// # Errors
-    /// When a step does not lead to the next.
+    /// Fails if an expected screen does not appear.
     pub fn join(&self, window: &Window<'_>, look: impl FnOnce(&Window<'_>)) -> Result<()> {
         self.confirm(window, look)?;
         window.sees("₹1,000 until")?;
         window.has_name()
     }
 
-    /// The same, for whatever the page shows afterwards.
+    /// Accepts the invitation and confirms the digits at the bank. Unlike [`Counter::join`], does
+    /// not wait for the next screen.
     ///
     /// # Errors
-    /// When a step does not lead to the next, or the bank refuses the digits.
+    /// Fails if an expected screen does not appear, or the bank rejects the digits.
     pub fn confirm(&self, window: &Window<'_>, look: impl FnOnce(&Window<'_>)) -> Result<()> {
         window.press("Join")?;
         window.sees("Read this to your bank")?;
@@ -151,7 +154,7 @@ impl Counter {
         Ok(())
     }
 
-    /// Both at once.
+    /// Invites and fully onboards a new customer in a new browser window.
     ///
     /// # Errors
     /// See [`Counter::join`].

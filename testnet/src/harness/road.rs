@@ -1,4 +1,5 @@
-//! The way of one browser to a server on this machine, which can be closed while others go on.
+//! A TCP proxy between one browser and a local server. Closing it takes that browser offline
+//! without affecting others.
 
 use anyhow::Result;
 use std::io;
@@ -6,22 +7,22 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-/// A road; it ends with the program.
+/// A TCP proxy that can be closed and reopened. Its threads run until the process exits.
 #[derive(Clone, Debug)]
 pub struct Road {
-    /// Where the server really is.
+    /// Address of the server.
     pub to: SocketAddr,
-    /// Where whoever takes the road connects.
+    /// Address on which the proxy listens.
     pub from: SocketAddr,
-    /// What goes on it; nothing while it is closed.
+    /// The proxied sockets, or `None` while the proxy is closed.
     on: Arc<Mutex<Option<Vec<TcpStream>>>>,
 }
 
 impl Road {
-    /// Opens one.
+    /// Starts a proxy to `to` on a free loopback port.
     ///
     /// # Errors
-    /// When there is no port for it.
+    /// Fails if no port can be bound.
     pub fn new(to: SocketAddr) -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let road =
@@ -29,7 +30,7 @@ impl Road {
         let served = road.clone();
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                // Whoever finds no way is told so by the closed connection.
+                // Ignore errors: the client sees them as a closed connection.
                 let _told = served.carry(&stream);
             }
         });
@@ -55,15 +56,15 @@ impl Road {
         Ok(())
     }
 
-    /// Closes it: whatever is on it is cut off.
+    /// Drops all proxied connections, and rejects new ones.
     pub fn close(&self) {
         for stream in self.held().take().into_iter().flatten() {
-            // It may have ended by itself.
+            // Ignore errors: the connection may already be closed.
             let _gone = stream.shutdown(Shutdown::Both);
         }
     }
 
-    /// Opens it again.
+    /// Accepts connections again.
     pub fn reopen(&self) {
         self.held().get_or_insert_default();
     }

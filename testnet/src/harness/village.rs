@@ -1,4 +1,5 @@
-//! A village's box for the phones of a [`Counter`]: a real `hundi run --near`, whose power can be cut.
+//! Test fixture for a village hub (box) that serves the phones of a test bank ([`Counter`]): a real
+//! `hundi run --near` process that can be killed and restarted.
 
 use crate::harness::counter::Counter;
 use crate::town::paths::Binaries;
@@ -7,10 +8,10 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 use std::path::PathBuf;
 
-/// One box.
+/// A running village hub (box).
 #[derive(Debug)]
 pub struct VillageBox {
-    /// How phones know it.
+    /// The name by which phones connect to the hub.
     pub name: String,
     dir: PathBuf,
     args: Vec<String>,
@@ -18,10 +19,11 @@ pub struct VillageBox {
 }
 
 impl VillageBox {
-    /// Sets one up that answers phones at that address, and knows nothing but its network. `more` is for `hundi run`.
+    /// Creates and starts an empty hub that serves phones at the address `near`. `more` holds extra
+    /// arguments for `hundi run`.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the hub does not start.
     pub fn start(bank: &Counter, near: &str, more: &[&str]) -> Result<Self> {
         let (hundi, dir) = (Binaries::find()?.hundi, bank.dir().join(format!("box-{near}")));
         let genesis = bank.genesis.to_str().context("a path is text")?;
@@ -30,31 +32,32 @@ impl VillageBox {
         let args: Vec<String> = args.map(str::to_owned).collect();
         let process = Process::start(&hundi, &dir, &dir.with_added_extension("log"), &args)?;
         let mut started = Self { name: String::new(), dir, args, process };
-        // One that answers at all its addresses finds them a moment later.
+        // The name may still be empty: a hub that listens on all addresses discovers them shortly
+        // after starting.
         started.name = started.ask(&[])?["names"][0].as_str().unwrap_or_default().to_owned();
         Ok(started)
     }
 
-    /// What `hundi box` says with those arguments.
+    /// Runs `hundi box` with the given arguments, and returns its JSON output.
     ///
     /// # Errors
-    /// When it fails.
+    /// Fails if the command fails.
     pub fn ask(&self, args: &[&str]) -> Result<Value> {
         run_json(&Binaries::find()?.hundi, &self.dir, &[&["box"], args].concat())
     }
 
-    /// Pulls its plug.
+    /// Kills the hub's process, to simulate a power cut.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be killed.
     pub fn cut_power(&mut self) -> Result<()> {
         self.process.end()
     }
 
-    /// Starts it again.
+    /// Restarts the hub.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the hub does not start.
     pub fn power_on(&mut self) -> Result<()> {
         let log = self.process.log().to_owned();
         self.process = Process::start(&Binaries::find()?.hundi, &self.dir, &log, &self.args)?;

@@ -1,10 +1,9 @@
-//! Adversaries: nodes that own keys and speak at the level of frames. Each kind has a mind of its
-//! own, which may act in its moments, when a link comes up, on what its node sends and hears, and
-//! when somebody shows it a request. A family of kinds is one file below this one; adding a kind is
-//! a line in [`Kind`] and `Mind::new` and what it does in its family's file.
+//! Adversaries: malicious nodes that hold keys and send raw frames. Each kind has a `Behaviour`
+//! with hooks for timer ticks, new links, outgoing frames and payment requests. Related kinds share
+//! a submodule. To add a kind, extend [`Kind`] and `Behaviour::new`, and implement its hooks there.
 //!
-//! Under the mind runs a real engine, so that an adversary takes part in everything it does not
-//! twist. It never reads what other nodes hold, only what reached its own.
+//! An adversary also runs a real engine, so it follows the protocol wherever it does not deviate on
+//! purpose. It reads only data that reached its own node.
 
 mod broom;
 mod collude;
@@ -38,56 +37,61 @@ use serde::{Deserialize, Serialize};
 pub enum Kind {
     /// Signs several payments with one sequence number and hands each to another payee.
     DoubleSpender,
-    /// Copies an honest phone's disk with its keys and pays from both.
+    /// Clones an honest phone's disk and keys, so that both copies pay.
     ClonedPhone,
-    /// Goes back to an older state of its own disk and pays again.
+    /// Rolls its own disk back to a backup and pays again.
     RestoredBackup,
-    /// Has no certificate and sends garbage, and entries of keys that nobody knows.
+    /// Floods peers with garbage and with entries signed by unenrolled keys.
     Flooder,
-    /// Has a certificate and signs far beyond its window, contradicting itself all the time.
+    /// Floods peers with entries from its enrolled key, many of them contradictory or far beyond
+    /// the window of sequence numbers that relays store.
     CertifiedFlooder,
-    /// Takes everything and passes on nothing of others.
+    /// Receives other authors' items but relays none of them.
     WithholdingRelay,
-    /// Shows payees an old checkpoint of its own.
+    /// Presents an outdated bank checkpoint to payees.
     StaleCheckpoint,
-    /// Says wrong things in sync sessions.
+    /// Corrupts, drops and duplicates sync messages.
     LiarInSync,
-    /// Passes on nothing about some authors, and no evidence.
+    /// Relays no items about half of the authors, and no double-spend proofs or freezes.
     SelectiveRelay,
-    /// Takes payments and never says so: what it is owed settles all the same.
+    /// Receives payments but sends no reply or receipt. The payments must still settle.
     SilentPayee,
-    /// Says again what was said before.
+    /// Resends frames that it sent earlier.
     Replayer,
-    /// States times of long ago.
+    /// Backdates its payments by 30 days.
     Backdater,
-    /// States totals that overlap.
+    /// Understates its running total, so that its payments overlap.
     FalseTotal,
-    /// Withholds what lies between entries that do not fit.
+    /// Signs consecutive entries whose totals do not match, and withholds some of the entries
+    /// between.
     NeighbourBreaker,
-    /// Seals so that only the payee can open.
+    /// Encrypts payments so that the payee can decrypt them but the bank cannot.
     WrongKey,
-    /// Signs a second branch of many entries.
+    /// Signs a long second branch of its log.
     LongBranch,
-    /// Has a bank's books and keys and signs other records under the same versions.
+    /// Uses a copy of a bank's journal and keys to sign conflicting records with the same versions.
     TwoFacedBank,
-    /// Pays strangers and payees of its own at once, and has the money sent back to it.
+    /// Double-spends on honest payees and on accomplices, one of whom refunds the money.
     RefundLaunderer,
-    /// Pays payees of its own several times, to draw on the guarantee, claiming late as well.
+    /// Double-spends on accomplices to draw on the bank's guarantee, and submits some payments
+    /// late.
     Colluder,
-    /// Takes payments in silence and claims them in the last moment, or too late.
+    /// Withholds the payments that it receives, and submits them just before or after the claim
+    /// deadline.
     LateClaimer,
-    /// Accepts payments and refuses them as well, and submits all of it.
+    /// Signs both an acceptance and a refusal of a payment, and sends both with the payment.
     RefuseThenSubmit,
-    /// Has free entries decided in places in which it has paid others, and shows them that later.
+    /// Has its bank decide zero-amount entries with the sequence numbers of its earlier payments,
+    /// then shows the resulting checkpoint to the payees.
     Sweeper,
-    /// Pays as everybody does, and signs the place behind its payments again and again.
+    /// Pays normally, then signs many different entries with its next sequence number.
     Forker,
-    /// Has its bank freeze key after key, so that small phones have no room for others.
+    /// Has its bank freeze many keys, to fill the storage of small phones.
     Crowder,
 }
 
 impl Kind {
-    /// Every kind.
+    /// All adversary kinds.
     pub const ALL: [Self; 24] = [
         Self::DoubleSpender,
         Self::ClonedPhone,
@@ -115,18 +119,19 @@ impl Kind {
         Self::Crowder,
     ];
 
-    /// Those that the default mix draws one by one. The others join them by a draw of their own, so
-    /// that a seed goes on meaning the same, or are too dear to be in every mix.
+    /// Returns the kinds from which a random scenario picks its adversaries. Excludes `Crowder`,
+    /// which is too expensive, and kinds that use a separate PRNG stream to keep recorded seeds
+    /// reproducible.
     pub fn of_the_mix() -> impl Iterator<Item = Self> {
         let apart = |kind: &Self| *kind == Self::Crowder || Self::JOINING.contains(kind);
         Self::ALL.into_iter().filter(move |kind| !apart(kind))
     }
 
-    /// Those that join an otherwise drawn mix.
+    /// Kinds that are added to a random scenario from a separate PRNG stream.
     pub(super) const JOINING: [Self; 2] = [Self::Sweeper, Self::Forker];
 }
 
-/// What an adversary has in mind.
+/// An adversary's strategy and state.
 pub(super) enum Mind {
     DoubleSpender(Box<DoubleSpender>),
     ClonedPhone(ClonedPhone),
@@ -183,7 +188,8 @@ impl Mind {
         Self::TwistedPayer(TwistedPayer::new(twist))
     }
 
-    /// It has a moment: milliseconds until the next one, if there is to be one.
+    /// Runs the adversary's timer action. Returns the milliseconds until the next tick, or `None`
+    /// to stop.
     fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
         match self {
             Self::DoubleSpender(mind) => mind.moment(world, me),
@@ -208,7 +214,7 @@ impl Mind {
         }
     }
 
-    /// A link is up at its end.
+    /// Called when a link to a peer comes up.
     fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         match self {
             Self::DoubleSpender(mind) => mind.link_up(world, me, link),
@@ -222,7 +228,7 @@ impl Mind {
         }
     }
 
-    /// What really leaves in the place of a frame.
+    /// Returns the frames to transmit in place of an outgoing frame.
     fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         match self {
             Self::Withholder(mind) => mind.sends(world, me, bytes),
@@ -237,7 +243,7 @@ impl Mind {
         }
     }
 
-    /// What it has kept back to claim it at its bank later.
+    /// Returns the items that the adversary withholds in order to submit them to its bank late.
     fn kept_back(&mut self) -> Option<&mut Vec<Vec<u8>>> {
         match self {
             Self::Colluder(mind) => Some(mind.kept_back()),
@@ -246,7 +252,7 @@ impl Mind {
         }
     }
 
-    /// Somebody shows it a request. Returns whether it deals with that itself.
+    /// Handles a payment request. Returns `false` to let the node's engine pay it normally.
     fn request(
         &mut self,
         world: &mut World,
@@ -266,7 +272,8 @@ impl Mind {
 }
 
 impl World {
-    /// Lets an adversary think, with the world at hand; `otherwise` for everybody else.
+    /// Runs a hook on the node's adversary behaviour. Returns `otherwise` if the node is honest or
+    /// the fault phase (storm) is over.
     fn think<T>(
         &mut self,
         node: u32,
@@ -284,8 +291,8 @@ impl World {
         outcome
     }
 
-    /// Some of what adversaries have kept back is handed in at their banks, which take items from
-    /// anybody: when claims are nearly over, and when they are.
+    /// Submits a random half of the items that adversaries withheld to their banks, which accept
+    /// items from anybody. Called before and after the claim deadline.
     pub(super) fn claim_what_was_kept_back(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             let at = &mut self.nodes[node as usize];

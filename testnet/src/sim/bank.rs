@@ -1,5 +1,6 @@
-//! A bank: the real journal, driven as the gateway drives it. What it decides goes to its disk as
-//! one unit of work, and only then is anything published or told. A start replays what is durable.
+//! A simulated bank process: the real journal, driven in the same way as by the gateway. Each
+//! decision is written as one atomic unit of work, and is published only once durable. On start,
+//! the durable events are replayed.
 
 use super::device::SharedVerifier;
 use super::disk::Image;
@@ -24,26 +25,26 @@ use std::collections::{BTreeMap, VecDeque};
 use std::mem;
 use std::rc::Rc;
 
-/// What becomes durable together, and may be told then.
+/// A pending atomic write, with the outputs to release once it is durable.
 pub(super) struct Unit {
     events: usize,
     records: Vec<Vec<u8>>,
     notifications: Vec<Notification>,
-    /// What is recorded as outcomes of entries, and what is answered to who submitted them.
+    /// Entry outcomes recorded in the journal. `answers` holds the responses to submitters.
     outcomes: Vec<Answer>,
     answers: Vec<Answer>,
 }
 
-/// The bank's store: events that are durable or on their way, and the newest records signed.
+/// The bank's storage: durable and pending events, and the newest signed record per key.
 #[derive(Clone, Default)]
 pub(super) struct Journal {
     pub(super) events: Vec<Event>,
     records: BTreeMap<Key, Vec<u8>>,
-    /// How far payees have been told.
+    /// Each payee's position in its payment notifications.
     pub(super) told: BTreeMap<PublicKey, Cursor>,
 }
 
-/// What may be told, now that it is durable.
+/// Events that have just become durable, with the outputs that may now be released.
 pub(super) struct Told {
     pub(super) events: Vec<Event>,
     pub(super) records: Vec<Vec<u8>>,
@@ -51,34 +52,37 @@ pub(super) struct Told {
     pub(super) answers: Vec<Answer>,
 }
 
+/// A bank's process and storage, with the state of its simulated operator.
 pub(super) struct Host {
     pub(super) number: BankNumber,
     network: Network,
     keys: Keys,
-    /// The bank in memory; none while its process is down.
+    /// The bank's in-memory state, or `None` while its process is down.
     pub(super) bank: Option<Bank>,
     pub(super) journal: Journal,
     pub(super) pending: VecDeque<Unit>,
-    /// What payees were told last and have not answered, with how often that link had been told something by then.
+    /// The last unacknowledged notification to each payee, with the link's count of notifications
+    /// at that point.
     pub(super) sent: BTreeMap<PublicKey, (u64, Sent)>,
     pub(super) life: u32,
     entropy: Dice,
     verifier: SharedVerifier,
-    /// What an operator has copied: the books, and the store of the node that stands beside them.
+    /// The operator's backup: the journal, and the disk of the gateway node that hosts it.
     pub(super) copy: Option<(Journal, Image)>,
-    /// The newer books that a copy has replaced, where they will be found.
+    /// The up-to-date journal that a backup replaced, if the operator will find it again.
     pub(super) newer: Option<Journal>,
-    /// When an operator last resumed or rebuilt the books, in Unix seconds.
+    /// When an operator last resumed the bank or rebuilt its journal, in Unix seconds.
     pub(super) resumed_at: Option<u32>,
-    /// An operator is on the way.
+    /// Whether an operator's visit is scheduled.
     pub(super) operator_called: bool,
-    /// What the operator does.
+    /// PRNG for the operator's decisions.
     pub(super) operator: Dice,
-    /// The file of operations, if the bank has one.
+    /// The operations file, if the bank keeps one.
     pub(super) file: Option<File>,
-    /// Who pays cash in.
+    /// PRNG for cash deposits.
     pub(super) cash: Dice,
-    /// Seconds by which the clock is ahead. The gateway doubts it, and dates events by the right time.
+    /// Seconds by which the clock is ahead. The gateway distrusts such a clock, and dates events
+    /// with the correct time.
     pub(super) clock_ahead_s: u64,
 }
 
@@ -113,7 +117,7 @@ impl Host {
         }
     }
 
-    /// A second instance of the bank, from a copy of its books and its keys.
+    /// Starts a second instance of the bank from a copy of its durable journal and its keys.
     pub(super) fn twin(&self, seed: u64, entropy: Dice) -> Option<Self> {
         let mut twin =
             Self::new(seed, self.number, self.network.clone(), Rc::clone(&self.verifier));
@@ -123,25 +127,25 @@ impl Host {
         Some(twin)
     }
 
-    /// A copy of what is durable.
+    /// Returns a copy of the journal without its pending events.
     pub(super) fn durable(&self) -> Journal {
         let mut copy = self.journal.clone();
         copy.events.truncate(self.journal.events.len() - self.pending_events());
         copy
     }
 
-    /// Puts other books in the place of those that are here, while the process is down.
+    /// Replaces the journal while the process is down, and returns the old one.
     pub(super) fn replace_books(&mut self, books: Journal) -> Journal {
         self.sent.clear();
         mem::replace(&mut self.journal, books)
     }
 
-    /// Whether the bank has stopped signing for a fault.
+    /// Whether the bank has stopped signing because it detected a fault.
     pub(super) fn is_stopped(&self) -> bool {
         self.bank.as_ref().is_some_and(|bank| bank.fault().is_some())
     }
 
-    /// Replays what is durable.
+    /// Starts the process by replaying the journal.
     pub(super) fn start(&mut self) -> Result<()> {
         self.life += 1;
         let mut bank = Bank::new(self.network.clone(), self.number, Profile::default())
@@ -154,13 +158,14 @@ impl Host {
         Ok(())
     }
 
-    /// What time it is for the bank, Unix seconds: whoever judges what came in time asks one clock.
+    /// Returns the bank's time in Unix seconds. All deadline checks use this one clock.
     pub(super) fn time(&self, now_ms: u64) -> u64 {
         let now = u64::from(START) + now_ms / 1000;
         self.bank.as_ref().map_or(now, |bank| bank.bank_time(now))
     }
 
-    /// Has the bank decide. What it decided is on its way to the disk.
+    /// Passes an input to the bank and queues the result as a pending write. Returns `None` if the
+    /// process is down.
     pub(super) fn handle(
         &mut self,
         now_ms: u64,
@@ -182,7 +187,7 @@ impl Host {
         Some(Ok(()))
     }
 
-    /// Has the bank take over what records and a file show, while nobody else works on its books.
+    /// Rebuilds the journal offline from signed records and an operations file.
     pub(super) fn rebuild(
         &mut self,
         now_ms: u64,
@@ -198,7 +203,7 @@ impl Host {
         self.store(now, rebuilt.outputs, Vec::new(), trace);
     }
 
-    /// Gives one unit of work to the disk.
+    /// Queues one unit of work as a pending write.
     fn store(&mut self, now: u64, outputs: Outputs, answers: Vec<Answer>, trace: &mut Trace) {
         trace.take(&outputs);
         let outcomes = witness::outcomes(&outputs, now);
@@ -208,12 +213,12 @@ impl Host {
         self.pending.push_back(Unit { events, records, notifications, outcomes, answers });
     }
 
-    /// Units of work that are on their way to the disk.
+    /// Returns the number of pending units of work.
     pub(super) fn unsynced(&self) -> usize {
         self.pending.len()
     }
 
-    /// Everything given so far is durable.
+    /// Makes all pending writes durable, and returns their events and outputs.
     pub(super) fn sync(&mut self) -> Told {
         let from = self.journal.events.len() - self.pending_events();
         let mut told = Told {
@@ -233,8 +238,8 @@ impl Host {
         told
     }
 
-    /// The power goes: all but the first `kept` units that were on their way are gone. What of
-    /// them had reached the disk is returned, because the next life will act on it.
+    /// Simulates a power cut that loses all but the first `kept` pending writes. Returns those that
+    /// survive, because the restarted bank will act on them.
     pub(super) fn crash(&mut self, kept: usize) -> Told {
         self.bank = None;
         while self.pending.len() > kept {
@@ -242,7 +247,7 @@ impl Host {
             let left = self.journal.events.len() - unit.events;
             self.journal.events.truncate(left);
         }
-        // Nobody is left to answer; what is recorded stays recorded.
+        // Responses die with the process, but recorded outcomes survive.
         self.pending.iter_mut().for_each(|unit| unit.answers.clear());
         self.sync()
     }
@@ -251,24 +256,24 @@ impl Host {
         self.pending.iter().map(|unit| unit.events).sum()
     }
 
-    /// Whether this is the newest record of its kind that the bank has signed.
+    /// Whether `item` is the newest record that the bank has signed under `key`.
     pub(super) fn holds(&self, key: &Key, item: &[u8]) -> bool {
         self.journal.records.get(key).is_some_and(|held| held == item)
     }
 
-    /// The newest record of every kind, certificates first.
+    /// Returns the newest record under every key, certificates first.
     pub(super) fn records(&self) -> Vec<Vec<u8>> {
         self.journal.records.values().cloned().collect()
     }
 
-    /// The certificates of all banks that this one has installed: its own.
+    /// Returns the key certificates that the bank has installed, which are all its own.
     pub(super) fn certificates(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
         let all =
             Key::Certificate(BankNumber(0), 0)..=Key::Certificate(BankNumber(u16::MAX), u16::MAX);
         self.journal.records.range(all).map(|(_, record)| record.clone())
     }
 
-    /// The newest records about one author.
+    /// Returns the newest grants, checkpoint, freeze and double-spend proof for one author.
     pub(super) fn records_about(&self, author: &AuthorId) -> Vec<Vec<u8>> {
         let grants = Key::Grant(*author, Serial(0))..=Key::Grant(*author, Serial(u16::MAX));
         let grants = self.journal.records.range(grants).map(|(_, record)| record);
@@ -277,14 +282,14 @@ impl Host {
         grants.chain(others).cloned().collect()
     }
 
-    /// All events that are durable or on their way.
+    /// Returns all events, both durable and pending.
     pub(super) fn events(&self) -> &[Event] {
         &self.journal.events
     }
 }
 
 impl Journal {
-    /// The newest record under a key, as an item.
+    /// Returns the newest record under `key`, encoded as an item.
     pub(super) fn record(&self, key: &Key) -> Option<Vec<u8>> {
         self.records.get(key).cloned()
     }

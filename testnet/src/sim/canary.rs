@@ -1,6 +1,6 @@
-//! Bugs on purpose, at the seam between the parts under test and their drivers or checkers, to
-//! show that each checker can fail. The command line offers them only in a build with the feature
-//! `canary`; nobody ships this crate.
+//! Deliberate bugs (canaries), which show that each checker can fail. They are injected between the
+//! code under test and its drivers or checkers. The command line offers them only with the `canary`
+//! feature, and this crate is never shipped.
 
 use super::Invariant;
 use super::world::World;
@@ -16,7 +16,7 @@ use hundi_ledger::record::item::Item;
 pub enum Bug {
     /// Messages are sent before their data is persisted.
     SendsBeforePersist,
-    /// The disk says that something is durable when it is not.
+    /// The disk acknowledges writes that are not durable.
     LyingDisk,
     /// Read errors are treated as missing data.
     IgnoresReadErrors,
@@ -30,7 +30,7 @@ pub enum Bug {
     NeverDeletes,
     /// A grant is funded with less than its limit.
     PaysAboveLimit,
-    /// A posting is missing from the books.
+    /// A settlement's postings are missing from the journal.
     LosesPosting,
     /// A settlement is posted twice.
     PostsTwice,
@@ -49,7 +49,7 @@ pub enum Bug {
 }
 
 impl Bug {
-    /// Every bug.
+    /// All deliberate bugs.
     pub const ALL: [Self; 16] = [
         Self::SendsBeforePersist,
         Self::LyingDisk,
@@ -69,7 +69,7 @@ impl Bug {
         Self::IgnoresOperationsFile,
     ];
 
-    /// The checker that must catch it.
+    /// Returns the invariant whose checker must detect this bug.
     pub fn breaks(self) -> Invariant {
         match self {
             Self::SendsBeforePersist => Invariant::NoFraming,
@@ -87,7 +87,7 @@ impl Bug {
         }
     }
 
-    /// A durable event as the books see it under this bug.
+    /// Returns a journal event as the checkers see it with this bug injected.
     pub(super) fn bend(self, event: &Event) -> Event {
         let mut bent = event.clone();
         match (self, &mut bent.change) {
@@ -117,7 +117,8 @@ impl Bug {
         bent
     }
 
-    /// An answer of a bank under this bug; `again` if it has answered about the entry before.
+    /// Injects this bug into a bank's response. `again` is set if the bank has already responded
+    /// about the entry.
     pub(super) fn bend_answer(self, answer: &mut Answer, again: bool) {
         let settled = answer.outcome == Some(Outcome::Settled as u8);
         if self == Self::ChangesAnswers && again && settled {
@@ -127,7 +128,7 @@ impl Bug {
 }
 
 impl World {
-    /// Whether a bug keeps an item from arriving.
+    /// Whether the injected bug drops `item` on its way to node `to`.
     pub(super) fn is_swallowed(&self, to: u32, item: &[u8]) -> bool {
         let Some(bug) = self.canary else { return false };
         let half = to.is_multiple_of(2);
@@ -142,7 +143,7 @@ impl World {
         }
     }
 
-    /// Whether a bug keeps a gateway from handing an item over.
+    /// Whether the injected bug stops a gateway from submitting `item` to its bank.
     pub(super) fn is_withheld(&self, item: &[u8]) -> bool {
         let Some(bug) = self.canary else { return false };
         match (bug, Item::decode(&self.network.id(), item)) {

@@ -1,6 +1,6 @@
-//! The checkers. Cheap ones look at every step: what leaves a device, what its person is told,
-//! what a bank makes durable. The others look at everything now and then. [`Truth`] is what the
-//! simulator alone knows: what every honest person was told, and what every book says durably.
+//! Invariant checkers. Cheap ones run at every step, on outgoing frames, user notifications and
+//! durable journal events. The others inspect the whole state periodically or at the end.
+//! [`GroundTruth`] holds the global knowledge that they check against.
 
 mod books;
 mod calm;
@@ -19,42 +19,42 @@ use hundi_ledger::record::checkpoint::Outcome;
 use loss::Losses;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A payment or refund that an honest person was told of.
+/// A payment or refund that an honest wallet reported to its user.
 #[derive(Clone, Debug)]
 pub(super) struct ObservedPayment {
-    /// Its author's node, if that is honest.
+    /// The payer's node, if it is honest.
     pub(super) payer: Option<u32>,
     pub(super) author: AuthorId,
-    /// The node that it pays, once known.
+    /// The payee's node, once known.
     pub(super) payee: Option<u32>,
-    /// The payer's person was told that it is signed.
+    /// Whether the payer's wallet reported the payment as signed.
     pub(super) signed: bool,
-    /// The payee's key when its person was told that it is accepted.
+    /// The payee's key at the time its wallet reported the payment as accepted.
     pub(super) accepted_by: Option<AuthorId>,
-    /// The payee has refused it with a signature.
+    /// Whether the payee signed a refusal.
     pub(super) refused: bool,
-    /// It is a payment and no refund.
+    /// `true` for a payment, `false` for a refund.
     pub(super) pays: bool,
-    /// The grant that it is under.
+    /// Serial number of the spending grant that the payment draws on.
     pub(super) serial: Serial,
-    /// When the payee's person was told that it is accepted, milliseconds of the run.
+    /// When the payee's wallet reported acceptance, in milliseconds since the run began.
     pub(super) accepted_ms: Option<u64>,
 }
 
-/// What a bank's durable events say.
+/// The checkers' view of one bank, derived from its durable journal events.
 pub(super) struct Books {
     pub(super) auditor: Auditor,
     pub(super) outcomes: BTreeMap<Hash, Outcome>,
-    /// Entries that were settled at some time: a payee's refusal may return one later.
+    /// Entries that were ever settled, including those later returned after a payee's refusal.
     pub(super) settled: BTreeSet<Hash>,
-    /// When each entry became durable at the bank, Unix seconds.
+    /// When each entry became durable at the bank, in Unix seconds.
     pub(super) received: BTreeMap<Hash, u64>,
-    /// The ids of all grants that were issued.
+    /// IDs of all spending grants issued.
     pub(super) grants: BTreeSet<Hash>,
     pub(super) losses: Losses,
     pub(super) knowledge: Knowledge,
     pub(super) findings: usize,
-    /// References of operations that the bank's file has and the books lack.
+    /// References of operations that are in the bank's operations file but not in its journal.
     pub(super) lacking: BTreeSet<[u8; 16]>,
 }
 
@@ -74,31 +74,31 @@ impl Books {
     }
 }
 
-/// What the simulator knows and no node does.
+/// Global knowledge that the checkers have and no node does.
 #[derive(Default)]
 pub(super) struct Truth {
     pub(super) payments: BTreeMap<Hash, ObservedPayment>,
     pub(super) books: Vec<Books>,
-    /// Who holds each key. A cloned key has the node that had it first.
+    /// The node that owns each key. A cloned key maps to its original node.
     pub(super) owners: BTreeMap<AuthorId, u32>,
     /// Keys of adversaries, and of phones that were copied with their keys.
     pub(super) unsafe_keys: BTreeSet<AuthorId>,
-    /// Banks of which two records may hold one version: one that ran from an old copy, and one
-    /// whose books and keys somebody else has.
+    /// Banks that may sign two records with one version, because they were restored from a backup
+    /// or their journal and keys were stolen.
     pub(super) contradicting: BTreeSet<BankNumber>,
-    /// Of these, the banks whose keys somebody else has: outcomes are signed that no book holds.
+    /// Banks whose keys were stolen. Their signed outcomes may be absent from the real journal.
     pub(super) two_faced: BTreeSet<BankNumber>,
-    /// Entries that were decided in books that an older or newer copy has replaced.
+    /// Entries whose outcome was lost when a journal was replaced by an older or newer copy.
     pub(super) taken_back: BTreeSet<Hash>,
-    /// Which phones have been in contact with which bank.
+    /// Completed syncs between phones and banks.
     pub(super) contacts: Contacts,
-    /// Every grant that any bank has ever durably issued.
+    /// Every spending grant that any bank has durably issued, including those lost in a restore.
     pub(super) grants: BTreeSet<(AuthorId, Hash)>,
 }
 
 impl World {
-    /// Whether a change of books took back what an entry rests on: its outcome, or a grant of its
-    /// author, which stays unfunded.
+    /// Whether replacing the journal lost the entry's outcome, or lost a grant of its author, which
+    /// is then unfunded.
     pub(super) fn is_taken_back(&self, author: &AuthorId, id: &Hash) -> bool {
         let Some(at) = self.hosts.iter().position(|host| host.number == author.bank) else {
             return false;
@@ -109,7 +109,7 @@ impl World {
             || issued.into_iter().any(|(_, grant)| !books.grants.contains(grant))
     }
 
-    /// Whether a key's only holder is an honest device.
+    /// Whether the key is held only by an honest device.
     pub(super) fn is_safe(&self, author: &AuthorId) -> bool {
         let owner = self.truth.owners.get(author);
         owner.is_some_and(|owner| self.nodes[*owner as usize].is_honest())

@@ -1,5 +1,5 @@
-//! The command `hundi-testnet sim`: consecutive seeds with progress, what failed and how to see it
-//! again.
+//! The `hundi-testnet sim` command. It runs consecutive seeds, and prints progress, failures and
+//! the commands that reproduce them.
 
 use super::canary::Bug;
 use super::coverage::{Case, Coverage};
@@ -52,20 +52,20 @@ pub struct SimArgs {
     /// Report a failing seed without shrinking its scenario.
     #[arg(long)]
     no_shrink: bool,
-    /// Switch on a bug, to see the checkers catch it. Only in builds with the feature `canary`.
+    /// Inject a deliberate bug, to test the checkers. Requires a build with the `canary` feature.
     #[cfg(feature = "canary")]
     #[arg(long, value_name = "BUG", value_enum)]
     canary: Option<Bug>,
-    /// Run one seed and write every event, with the digest after it, into this file.
+    /// Run one seed and write every event, with the trace digest after it, to this file.
     #[arg(long, value_name = "FILE", conflicts_with = "runs")]
     record: Option<PathBuf>,
     /// Replay a recording, compare each event, and show the final state of the nodes.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["record", "seed", "seed_of", "runs", "scenario"])]
     replay: Option<PathBuf>,
-    /// With --replay: stop after the event of this number.
+    /// With --replay: stop after this event number.
     #[arg(long, value_name = "N", requires = "replay")]
     until: Option<u64>,
-    /// With --replay: show this node only; gateways come first, then phones.
+    /// With --replay: show only this node. Gateways are numbered first, then phones.
     #[arg(long, value_name = "N", requires = "replay")]
     node: Option<u32>,
 }
@@ -100,7 +100,7 @@ fn parts(text: &str) -> Result<Value> {
     serde_json::from_str(&file).with_context(|| format!("{text} is not JSON"))
 }
 
-/// What a set of runs came to.
+/// Aggregated results of a set of runs.
 #[derive(Debug, Default)]
 pub struct Outcome {
     runs: u64,
@@ -112,24 +112,24 @@ pub struct Outcome {
     cpu_ns: u64,
 }
 
-/// Why nothing was run.
+/// The reason why the command could not complete.
 #[derive(Debug, thiserror::Error)]
 pub enum SimError {
-    /// The options do not make a scenario.
+    /// The options do not describe a valid scenario.
     #[error("{0:#}")]
     Usage(anyhow::Error),
-    /// The simulator itself did not work.
+    /// The simulator itself failed.
     #[error("{0:#}")]
     Failed(anyhow::Error),
-    /// A person interrupted.
+    /// The user interrupted the command.
     #[error("interrupted")]
     Interrupted,
 }
 
-/// Runs what the options say, with progress on standard error.
+/// Runs the requested seeds, printing progress to standard error.
 ///
 /// # Errors
-/// See [`SimError`]. What was violated is in the outcome instead.
+/// See [`SimError`]. Invariant violations are reported in the [`Outcome`] instead.
 pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     let fixed = args.fixed().map_err(SimError::Usage)?;
     let mut outcome = Outcome::default();
@@ -166,7 +166,8 @@ fn made(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<Run> {
     Ok(run)
 }
 
-/// Runs a recording again, if the options name one: what came of it, and whether it is the same.
+/// Replays the recording given by `--replay`, if any. Returns a JSON report, and whether the run
+/// matched the recording.
 ///
 /// # Errors
 /// See [`SimError`].
@@ -204,7 +205,7 @@ fn progress(run: &Run, cpu_ns: u64) {
     );
 }
 
-/// One line that shows a failing run again.
+/// Formats a run's violation and the command line that reproduces it.
 fn reproduce(run: &Run) -> String {
     let what = run.violation.as_ref().map(ToString::to_string).unwrap_or_default();
     let scenario = serde_json::to_string(&run.scenario).unwrap_or_default();
@@ -221,12 +222,12 @@ impl Outcome {
         self.cpu_ns += cpu_ns;
     }
 
-    /// Whether nothing was violated.
+    /// Whether all invariants held in every run.
     pub fn held(&self) -> bool {
         self.failed.is_empty()
     }
 
-    /// Hours that all phones of a run live through together count once.
+    /// Returns the total simulated hours, counted per run and not per phone.
     fn village_hours(&self) -> f64 {
         Duration::from_millis(self.minutes * 1_000 / 60).as_secs_f64()
     }
@@ -235,7 +236,7 @@ impl Outcome {
         HEXLOWER.encode(self.digest.finalize().as_bytes())
     }
 
-    /// One JSON object.
+    /// Returns the report that `--json` prints.
     pub fn to_json(&self) -> Value {
         let seeds: Vec<u64> = self.failed.iter().map(|run| run.seed).collect();
         let failures: Vec<Value> = self.failed.iter().map(|run| {
@@ -258,7 +259,7 @@ impl Outcome {
     }
 }
 
-/// A summary for people.
+/// A human-readable summary.
 impl fmt::Display for Outcome {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Counters { payments, settled, faults, crashes, contacts, .. } = self.counters;
@@ -279,7 +280,7 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// What a case is called.
+/// Formats a coverage case as `fault x adversary x state`.
 fn name((fault, adversary, state): &Case) -> String {
     let word = |value: Value| value.as_str().unwrap_or_default().to_owned();
     let adversary = adversary.map_or("honest".into(), |it| word(json!(it)));

@@ -1,5 +1,6 @@
-//! A village without a network, for days: phones that are pages, a box that loses power, and couriers. A page never listens, and runs
-//! only while somebody looks at it. The bank hears nothing but what couriers bring.
+//! Experiment: a village without internet access, over several days. Phones run browser wallets,
+//! which accept no connections and run only while open. The village hub (box) has power cuts, and
+//! the bank receives data only through couriers.
 
 use super::identity::START;
 use super::people::Wish;
@@ -18,41 +19,44 @@ use std::collections::{BTreeMap, BTreeSet};
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 const DAY_MS: u64 = 24 * HOUR_MS;
-/// The bank's gateway, and the box.
+/// Node numbers of the bank's gateway and of the village hub (box).
 const GATEWAY: u32 = 0;
 pub(super) const BOX: u32 = 1;
-/// One in so many people has a shop.
+/// One person in this many runs a shop.
 const SHOP_ONE_IN: usize = 6;
-/// What everybody buys on a day, and how often a wallet is opened besides, at most.
+/// Maximum purchases per person and day, and maximum other wallet uses.
 const PURCHASES_MAX: u64 = 8;
 const LOOKS_MAX: u64 = 3;
-/// Percent of the days on which a courier stays at home, and of the trips on which the wallet is not opened in town.
+/// Share of days on which a courier stays at home, and of trips on which the courier forgets to
+/// open the wallet in town.
 const AT_HOME_PERCENT: u64 = 20;
 const FORGETS_PERCENT: u64 = 10;
-/// Days after the last purchase that is counted, so that its outcome can come.
+/// Extra days to simulate after the measured ones, so that outcomes can arrive.
 const DAYS_AFTER: u64 = 3;
 
-/// What is measured.
+/// Parameters of the courier experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Setting {
-    /// People with a phone.
+    /// Number of people, each with a phone.
     pub people: u32,
-    /// How many of them carry, once or twice a day.
+    /// Number of those people who are couriers, making one or two trips to town a day.
     pub couriers: u32,
-    /// What the bank has set for them.
+    /// The bank's offline allowance for the villagers.
     pub village: Village,
-    /// Days whose purchases are counted.
+    /// Number of days whose purchases are measured.
     pub days: u64,
 }
 
-/// What one seed came to.
+/// Results of the courier experiment for one seed.
 #[derive(Clone, Debug, Default)]
 pub struct Days {
-    /// Times that somebody wanted to pay.
+    /// Number of attempted payments.
     pub wanted: u64,
-    /// For each payment that its payee accepted, minutes until the bank had it; `u64::MAX` if it never did.
+    /// For each accepted payment, the minutes until it reached the bank, or `u64::MAX` if it never
+    /// settled.
     pub settled_min: Vec<u64>,
-    /// The same until its payee read that the bank has paid.
+    /// For each accepted payment, the minutes until the payee's wallet showed it as settled, or
+    /// `u64::MAX`.
     pub known_min: Vec<u64>,
 }
 
@@ -65,7 +69,7 @@ enum Deed {
         payer: u32,
         shop: u32,
     },
-    /// A courier opens the wallet at the box, and goes to town or stays.
+    /// A courier syncs with the village hub, before leaving for town or after returning.
     AtBox {
         courier: u32,
         leaves: bool,
@@ -77,18 +81,19 @@ struct Experiment {
     world: World,
     dice: Dice,
     plan: BTreeSet<(u64, Deed)>,
-    /// Until when each page is looked at.
+    /// When each browser wallet will be closed.
     awake: BTreeMap<u32, u64>,
     travelling: BTreeSet<u32>,
-    /// What couriers have with them.
+    /// Items that each courier carries to the bank. `answers` holds the responses that they carry
+    /// back.
     parcels: BTreeMap<u32, Vec<Vec<u8>>>,
     answers: BTreeMap<u32, Vec<Vec<u8>>>,
 }
 
-/// Runs one seed.
+/// Runs the experiment with one seed.
 ///
 /// # Errors
-/// When something was violated.
+/// Fails if an invariant is violated.
 pub fn run(seed: u64, setting: &Setting) -> Result<Days> {
     let parts = json!({
         "nodes": setting.people + 1, "gateways": 1, "banks": 1, "minutes": 60, "heals": false, "visits": true,
@@ -124,7 +129,8 @@ pub fn run(seed: u64, setting: &Setting) -> Result<Days> {
 }
 
 impl Experiment {
-    /// Shops are the first of the people, and couriers the last: more couriers change nothing else of a seed's days.
+    /// Schedules one day's activities. The first people are shops and the last are couriers, so
+    /// that adding couriers changes nothing else in a seed's schedule.
     fn plan_day(&mut self, from_ms: u64, people: &[u32], couriers: usize) {
         let Self { dice, plan, .. } = self;
         let hour = |dice: &mut Dice, from, to| from_ms + dice.between(from * HOUR_MS, to * HOUR_MS);
@@ -154,7 +160,7 @@ impl Experiment {
         }
     }
 
-    /// Returns whether somebody wanted to pay.
+    /// Performs an activity. Returns whether it was a payment attempt.
     fn act(&mut self, deed: Deed) -> Result<bool> {
         match deed {
             Deed::Power(on) => self.switch(BOX, on),
@@ -180,13 +186,14 @@ impl Experiment {
         Ok(false)
     }
 
-    /// Starts a device, or stops it in the middle of whatever it does.
+    /// Starts a device, or crashes it and keeps it off.
     fn switch(&mut self, node: u32, on: bool) {
         self.world.node(node).away = !on;
         if on { self.world.restart(node) } else { self.world.crash(node) }
     }
 
-    /// Somebody opens the wallet for a minute; returns its link with that node, if that has power.
+    /// Opens a wallet for one minute. Returns its link to node `near`, or `None` if that node is
+    /// off.
     fn open(&mut self, page: u32, near: u32) -> Option<u64> {
         let until_ms = self.world.now_ms() + MINUTE_MS;
         self.awake.insert(page, until_ms);
@@ -200,7 +207,7 @@ impl Experiment {
     }
 
     fn buy(&mut self, payer: u32, shop: u32) {
-        // Without the box the two phones scan each other.
+        // If the village hub is off, link the two phones directly, which models paying by QR code.
         if self.open(shop, BOX).is_none() | self.open(payer, BOX).is_none() {
             self.open(payer, shop);
         }
@@ -228,7 +235,7 @@ impl Experiment {
         for items in parcel.chunks(PUBLISH_ITEMS_MAX) {
             self.world.command(GATEWAY, ask::Publish { items: items.to_vec() }.into(), Wish::Else);
         }
-        // The simulator's bank takes up to a minute for a limit.
+        // The simulated bank takes up to a minute to renew an offline limit.
         self.world.pass(MINUTE_MS + 5_000);
         let gateway = &self.world.node(GATEWAY).device;
         let engine = gateway.engine.as_ref().context("the gateway runs")?;
@@ -237,7 +244,7 @@ impl Experiment {
         Ok(())
     }
 
-    /// How long the payments took that were accepted before that.
+    /// Returns the settlement delays of the payments accepted before `before_ms`.
     fn waits(&self, before_ms: u64) -> Days {
         let (truth, mut days) = (&self.world.truth, Days::default());
         for (id, known) in &truth.payments {

@@ -1,5 +1,4 @@
-//! What a set of runs has reached: which fault struck a device in which state, beside which
-//! adversary.
+//! Coverage of simulation runs: which combinations of fault, adversary and device state occurred.
 
 use super::adversary::Kind as Adversary;
 use super::fault::Kind as Fault;
@@ -9,42 +8,43 @@ use hundi_engine::wallet::PaymentState;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a device is in the middle of when a fault strikes it.
+/// The state of a device when a fault hits it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
-    /// It was down.
+    /// The device is not running.
     Down,
-    /// Something was on its way to its disk.
+    /// A disk write is pending.
     Writing,
-    /// A payment of its own was signed and not answered.
+    /// An outgoing payment awaits a response.
     Paying,
-    /// A sync session was running.
+    /// A sync session is running.
     Syncing,
-    /// It had links and nothing to do.
+    /// The device has links but is idle.
     Linked,
-    /// It was alone.
+    /// The device has no links.
     Alone,
 }
 
 impl State {
-    /// Every state.
+    /// All device states.
     pub const ALL: [Self; 6] =
         [Self::Down, Self::Writing, Self::Paying, Self::Syncing, Self::Linked, Self::Alone];
 }
 
 impl State {
-    /// Whether a fault can meet a device in this state. A gateway has no wallet: it never pays.
+    /// Whether `fault` can hit a device in this state. Gateways have no wallet, so they never pay.
     pub fn may_meet(self, fault: Fault) -> bool {
         let strikes_gateways = matches!(fault, Fault::GatewayCrash | Fault::BankRestored);
         !(strikes_gateways && self == Self::Paying)
     }
 }
 
-/// A fault, the adversary beside it (none for an honest world), and the state it met.
+/// A coverage case: a fault, an adversary in the run (`None` if all nodes are honest), and the
+/// device state.
 pub type Case = (Fault, Option<Adversary>, State);
 
-/// What was reached, and how often.
+/// Number of occurrences of each coverage case.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
     adversaries: BTreeSet<Option<Adversary>>,
@@ -67,7 +67,7 @@ impl Coverage {
         }
     }
 
-    /// Adds what another run has reached.
+    /// Merges the coverage of another run.
     pub fn add(&mut self, other: &Self) {
         for (case, times) in &other.reached {
             *self.reached.entry(*case).or_default() += times;
@@ -79,17 +79,17 @@ impl Coverage {
         self.acted.insert(adversary);
     }
 
-    /// Adversaries that did what no honest device does.
+    /// Returns the adversary kinds that actually deviated from the protocol.
     pub fn acted(&self) -> &BTreeSet<Adversary> {
         &self.acted
     }
 
-    /// How many cases were reached.
+    /// Returns the number of distinct cases that occurred.
     pub fn reached(&self) -> usize {
         self.reached.len()
     }
 
-    /// What was never reached.
+    /// Returns the possible cases that never occurred.
     pub fn missing(&self) -> Vec<Case> {
         let adversaries: Vec<Option<Adversary>> =
             std::iter::once(None).chain(Adversary::ALL.into_iter().map(Some)).collect();
@@ -106,13 +106,12 @@ impl Coverage {
 }
 
 impl World {
-    /// Notes that a fault strikes a node in the state that it is in.
+    /// Records that `fault` hit `node` in its current state.
     pub(super) fn reached(&mut self, fault: Fault, node: u32) {
         let state = self.state_of(node);
         self.coverage.note(fault, state);
     }
 
-    /// Whether a node is in a state.
     pub(super) fn is_in(&self, node: u32, state: State) -> bool {
         let device = &self.nodes[node as usize].device;
         match state {

@@ -1,5 +1,6 @@
-//! One device: the real engine, its disk, and a driver that keeps the engine's contract the way
-//! the real one does. What is held back waits for the disk in order; a crash loses it.
+//! A simulated device: the real engine, a disk, and a driver that keeps the engine's contract as
+//! the production driver does. Outputs are queued in order until the write that they depend on is
+//! durable; a crash loses the queue.
 
 use super::disk::{Disk, Health, Image};
 use super::identity::{Identity, START};
@@ -20,10 +21,10 @@ use std::collections::VecDeque;
 use std::mem;
 use std::rc::Rc;
 
-/// What verifies for everybody in a run, and remembers: all hear the same of one another.
+/// A caching signature verifier shared by all nodes of a run, since they verify the same items.
 pub(super) type SharedVerifier = Rc<RefCell<Verifier>>;
 
-/// Something to carry out, its bytes fetched.
+/// An engine output for the simulator to execute, with any item bytes already read from disk.
 #[derive(Clone, Debug)]
 pub(super) enum Action {
     Send(LinkId, Vec<u8>),
@@ -32,25 +33,25 @@ pub(super) enum Action {
     Close(LinkId, CloseReason),
     Answer(u64, Answer),
     Event(Event, Option<Vec<u8>>),
-    /// The disk has been given something.
+    /// A write was queued on the disk.
     Syncing,
-    /// The store has failed; the device does nothing more until it starts again.
+    /// The store failed. The device does nothing more until it restarts.
     Failed,
-    /// To be woken at this time of the run.
+    /// Wake the device at this time, in milliseconds since the run began.
     Wake(u64),
 }
 
-/// What a device's clock shows: true time, off by so much.
+/// A device's clock error relative to true time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Clock {
-    /// Milliseconds off at the start of the run.
+    /// Offset at the start of the run.
     pub(super) offset_ms: i64,
-    /// Millionths by which it runs fast.
+    /// Drift in parts per million. Positive values run fast.
     pub(super) drift_ppm: i64,
 }
 
 impl Clock {
-    /// What it shows, Unix milliseconds.
+    /// Returns the device's local time, in Unix milliseconds.
     pub(super) fn shows(self, now_ms: u64) -> u64 {
         let now = i64::try_from(now_ms).unwrap_or(i64::MAX);
         let drift = now / 1_000_000 * self.drift_ppm + now % 1_000_000 * self.drift_ppm / 1_000_000;
@@ -58,7 +59,7 @@ impl Clock {
     }
 }
 
-/// Why a device did not start.
+/// The reason why a device failed to start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct StartFailed(pub(super) String);
 
@@ -68,27 +69,27 @@ pub(super) struct Device {
     pub(super) identity: Option<Identity>,
     pub(super) engine: Option<Engine>,
     pub(super) disk: Disk,
-    /// How often it has started: what was meant for an earlier life reaches nobody.
+    /// Number of starts. Events scheduled before the latest start are ignored.
     pub(super) life: u32,
     pub(super) clock: Clock,
     held: VecDeque<(u64, Action)>,
-    /// The last persist that the engine gave out, and the last that is durable.
+    /// Number of the last write that the engine requested. `durable` is the last one completed.
     asked: u64,
     durable: u64,
     entropy: Dice,
-    /// Its store has failed in this life.
+    /// Whether the store has failed since the last start.
     failed: bool,
-    /// The engine broke its part of the contract.
+    /// Description of a driver contract violation by the engine.
     pub(super) breach: Option<String>,
-    /// Own items that were given to the disk since somebody looked.
+    /// Self-signed items written to disk that the audit recorder has not collected yet.
     pub(super) written: Vec<OwnWrite>,
-    /// Sends leave before what they wait for is durable: a bug for the canary to have.
+    /// Injected bug: outputs are sent before the writes that they depend on are durable.
     pub(super) sends_early: bool,
-    /// A read that fails is taken for one that finds nothing: another one.
+    /// Injected bug: a failed read is treated as missing data.
     pub(super) ignores_read_errors: bool,
-    /// What the driver tells the engine before the first input of each life.
+    /// Control message sent to the engine after each start, before its first input.
     pub(super) at_start: Control,
-    /// The number of the village that it then joins.
+    /// The village that the device joins after each start.
     pub(super) village: Option<u32>,
     is_new_life: bool,
     verifier: SharedVerifier,
@@ -127,7 +128,8 @@ impl Device {
         }
     }
 
-    /// Opens the store as the node does: from summaries where they are whole, else in full.
+    /// Starts the engine as the real node does: from stored summaries if they are complete,
+    /// otherwise from all items.
     pub(super) fn start(&mut self) -> Result<(), StartFailed> {
         self.life += 1;
         self.failed = false;
@@ -145,7 +147,7 @@ impl Device {
         Ok(())
     }
 
-    /// The engine from its summaries; none where they are not all there.
+    /// Loads an engine from stored summaries. Returns `None` if they are incomplete.
     pub(super) fn opened(&self) -> Result<Option<Engine>, StartFailed> {
         let image = self.disk.image();
         let author = self.identity.map(Identity::author);
@@ -160,7 +162,7 @@ impl Device {
         engine.map(Some).map_err(|error| StartFailed(error.to_string()))
     }
 
-    /// The engine from everything that is stored.
+    /// Loads an engine from all stored items and state.
     pub(super) fn loaded(&self) -> Result<Engine, StartFailed> {
         let image = self.disk.image();
         let items = image.every_item().map(|(_, bytes)| bytes.to_vec()).collect();
@@ -171,36 +173,35 @@ impl Device {
             .map_err(|error| StartFailed(error.to_string()))
     }
 
-    /// Whether it runs.
     pub(super) fn is_up(&self) -> bool {
         self.engine.is_some()
     }
 
-    /// The last persist that is known to be durable.
+    /// Returns the number of the last write known to be durable.
     pub(super) fn durable(&self) -> u64 {
         self.durable
     }
 
-    /// Whether its store has failed and it has not been started again.
+    /// Whether the store has failed since the last start.
     pub(super) fn has_failed(&self) -> bool {
         self.failed
     }
 
-    /// The power goes. `kept` of the batches on their way have reached the disk.
+    /// Simulates a power cut in which only the first `kept` pending write batches survive.
     pub(super) fn crash(&mut self, kept: usize) {
         self.engine = None;
         self.held.clear();
         self.disk.crash(kept);
     }
 
-    /// Hands one input over; what is to be carried out now, in order.
+    /// Passes an input to the engine. Returns the actions that are ready to execute, in order.
     pub(super) fn handle(&mut self, now_ms: u64, input: Input, trace: &mut Trace) -> Vec<Action> {
         self.step(now_ms, trace, |engine, now, entropy, disk| {
             engine.handle(now, entropy, input, disk)
         })
     }
 
-    /// Like [`Device::handle`], for an instruction about the mesh.
+    /// Like [`Device::handle`], but for a mesh control message.
     pub(super) fn control(&mut self, now_ms: u64, what: Control, trace: &mut Trace) -> Vec<Action> {
         self.step(now_ms, trace, |engine, now, entropy, disk| {
             engine.control(now, entropy, what, disk)
@@ -229,7 +230,7 @@ impl Device {
         mem::swap(engine.verifier(), &mut self.verifier.borrow_mut());
         trace.take(&outputs);
         if self.disk.failed_reads.get() > 0 && !self.ignores_read_errors && !self.failed {
-            return vec![Action::Failed]; // Nothing that rests on it is carried out.
+            return vec![Action::Failed]; // Discard the outputs, which may depend on the failed read.
         }
         for output in outputs {
             self.output(output, &mut ready, (now_ms, shown));
@@ -277,7 +278,7 @@ impl Device {
                 (after, Some(Action::Event(event, item)))
             }
         };
-        // The engine's part of the contract: nothing is told before all that it rests on is durable.
+        // The engine's contract: every output must wait for the most recent write.
         if after != self.asked && !(self.failed && after == 0) {
             self.breach = Some(format!("{action:?} waits for {after}, not for {}", self.asked));
         }
@@ -291,7 +292,8 @@ impl Device {
         }
     }
 
-    /// The oldest batches are durable, `count` at most.
+    /// Completes up to `count` of the oldest pending writes, and returns the actions that this
+    /// releases.
     pub(super) fn synced(&mut self, now_ms: u64, count: usize, trace: &mut Trace) -> Vec<Action> {
         let Some(number) = self.disk.sync(count) else { return Vec::new() };
         self.durable = number;
@@ -301,21 +303,21 @@ impl Device {
         ready
     }
 
-    /// The store takes nothing: what waits for it is dropped.
+    /// Reports a failed write to the engine, and drops the outputs that were waiting for the disk.
     pub(super) fn persist_failed(&mut self, now_ms: u64, trace: &mut Trace) -> Vec<Action> {
         self.held.clear();
         self.failed = true;
         self.handle(now_ms, Input::PersistFailed, trace)
     }
 
-    /// Another disk in the same device.
+    /// Replaces the disk's contents, keeping any injected disk bugs.
     pub(super) fn replace_disk(&mut self, image: Image) {
         let (lies, hoards) = (self.disk.lies, self.disk.hoards);
         self.disk = Disk::new(image);
         (self.disk.lies, self.disk.hoards) = (lies, hoards);
     }
 
-    /// Faults of the disk pass.
+    /// Clears all disk faults.
     pub(super) fn mend(&mut self) {
         self.disk.health = Health::Well;
         self.disk.failing_reads.set(0);

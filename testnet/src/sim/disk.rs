@@ -1,7 +1,6 @@
-//! A device's disk, as far as its store promises: batches become durable in the order in which
-//! they were given, each whole or not at all (a torn frame of the real store does not match its
-//! checksum and is cut off when it is opened). What was not synced may be gone after a crash; what
-//! had just been synced may be there although nobody was told.
+//! A simulated disk with the guarantees of the real store. Write batches become durable atomically
+//! and in order; the real store detects a torn frame by its checksum and truncates it on open.
+//! After a crash, an unacknowledged batch may be either lost or present.
 
 use hundi_engine::Write;
 use hundi_ledger::id::AuthorId;
@@ -11,55 +10,55 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
-/// Stored bytes. Many devices hold the same item, and images hold what the disk holds.
+/// Stored bytes, reference-counted so that disk images are cheap to clone.
 type Bytes = Rc<[u8]>;
 
-/// What is on a disk.
+/// A snapshot of a disk's contents.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Image {
     items: BTreeMap<Subject, BTreeMap<Key, Bytes>>,
     state: BTreeMap<Vec<u8>, Bytes>,
 }
 
-/// How a disk behaves.
+/// A disk's current fault mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Health {
-    /// As it should.
+    /// No fault.
     Well,
     /// Every write takes seconds.
     Slow,
-    /// No write is taken.
+    /// Every write fails.
     Full,
 }
 
-/// What a write replaced.
+/// The value that a write replaced, for rolling it back in a crash.
 enum Undo {
     Item(Key, Option<Bytes>),
     State(Vec<u8>, Option<Bytes>),
 }
 
-/// A batch that was given and is not known to be durable.
+/// A write batch that is not yet known to be durable.
 struct Batch {
     number: u64,
     undo: Vec<Undo>,
 }
 
-/// One device's disk. Reads show what has been given, durable or not, as the store's overlay does.
+/// One device's disk. Reads include pending writes, like the real store's overlay.
 pub(super) struct Disk {
     image: Image,
     pending: VecDeque<Batch>,
     pub(super) health: Health,
-    /// Reads that fail from now on.
+    /// Number of upcoming reads that will fail.
     pub(super) failing_reads: Cell<u32>,
-    /// Reads that have failed since the device started.
+    /// Number of reads that have failed since the device started.
     pub(super) failed_reads: Cell<u32>,
-    /// What it says to be durable is gone after a crash all the same: a bug for the canary to have.
+    /// Injected bug: a crash loses writes that were acknowledged as durable.
     pub(super) lies: bool,
-    /// It forgets no item: another one.
+    /// Injected bug: item deletions are ignored.
     pub(super) hoards: bool,
-    /// What it has lied about.
+    /// Undo log of the acknowledged writes that the injected bug loses in a crash.
     lied: Vec<Undo>,
-    /// Items that were durable before what became durable last.
+    /// Items that were already durable when the last sync overwrote or deleted them.
     replaced: BTreeSet<Key>,
 }
 
@@ -72,7 +71,7 @@ impl Disk {
         Self { image, pending, health, failing_reads, failed_reads, lies, hoards, lied, replaced }
     }
 
-    /// Takes a batch; it is not durable yet. Returns whether there was room.
+    /// Queues a write batch. Returns `false` if the disk is full.
     pub(super) fn write(&mut self, number: u64, writes: Vec<Write>) -> bool {
         if self.health == Health::Full {
             return false;
@@ -84,7 +83,7 @@ impl Disk {
         true
     }
 
-    /// Makes the oldest batches durable, `count` at most: the number of the last of them.
+    /// Makes up to `count` of the oldest batches durable, and returns the number of the last one.
     pub(super) fn sync(&mut self, count: usize) -> Option<u64> {
         let count = count.min(self.pending.len());
         let mut number = None;
@@ -102,12 +101,12 @@ impl Disk {
         number
     }
 
-    /// Batches that are not durable yet.
+    /// Returns the number of batches that are not durable yet.
     pub(super) fn unsynced(&self) -> usize {
         self.pending.len()
     }
 
-    /// The power goes: all but the first `kept` batches that were on their way are gone.
+    /// Simulates a power cut that rolls back all but the first `kept` pending batches.
     pub(super) fn crash(&mut self, kept: usize) {
         while self.pending.len() > kept {
             let Some(batch) = self.pending.pop_back() else { break };
@@ -123,18 +122,18 @@ impl Disk {
         self.failed_reads.set(0);
     }
 
-    /// How many entries of an author it holds.
+    /// Returns the number of stored log entries by `author`.
     pub(super) fn entries_of(&self, author: &AuthorId) -> usize {
         self.image.entries_of(author)
     }
 
-    /// A copy of what has been given so far: what a backup or a clone holds.
+    /// Returns a snapshot that includes pending writes, for a backup or clone.
     pub(super) fn image(&self) -> Image {
         self.image.clone()
     }
 
-    /// Whether an item came with a batch that is still on its way. One that was durable, and is forgotten
-    /// and stored again while what it waits for becomes durable, did not.
+    /// Whether the item was first written by a batch that is still pending. A durable item that is
+    /// deleted and rewritten does not count.
     pub(super) fn is_on_its_way(&self, key: &Key) -> bool {
         if self.replaced.contains(key) {
             return false;
@@ -156,7 +155,7 @@ impl Disk {
 
 impl Shelf for Disk {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
-        // The driver looks afterwards whether a read has failed.
+        // The driver checks `failed_reads` after the engine returns.
         if self.read_fails() { None } else { self.image.item(key).map(|bytes| bytes.to_vec()) }
     }
 
@@ -209,25 +208,24 @@ impl Image {
         held.into_iter().flat_map(|held| held.values()).map(|bytes| bytes.to_vec()).collect()
     }
 
-    /// How many entries of an author there are.
+    /// Returns the number of stored log entries by `author`.
     pub(super) fn entries_of(&self, author: &AuthorId) -> usize {
         let held = self.items.get(&Subject::Author(*author));
         let keys = held.into_iter().flat_map(|held| held.keys());
         keys.filter(|key| matches!(key, Key::Entry(..))).count()
     }
 
-    /// Every item about banks: what an opening begins with.
+    /// Returns all items about banks, which the engine's loader needs first.
     pub(super) fn about_banks(&self) -> Vec<Vec<u8>> {
         let banks = self.items.iter().filter(|(subject, _)| matches!(subject, Subject::Bank(_)));
         banks.flat_map(|(_, held)| held.values()).map(|bytes| bytes.to_vec()).collect()
     }
 
-    /// Every part of the engine's own state.
+    /// Iterates over the engine's private key-value state.
     pub(super) fn state(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         self.state.iter().map(|(key, bytes)| (key.as_slice(), &**bytes))
     }
 
-    /// Every item.
     pub(super) fn every_item(&self) -> impl Iterator<Item = (&Key, &[u8])> {
         self.items.values().flatten().map(|(key, bytes)| (key, &**bytes))
     }

@@ -1,5 +1,5 @@
-//! A district: a town with the gateway, and twenty villages along a road. It shows what the village
-//! boundary costs payees, on an ordinary day and in the worst case.
+//! Experiment: a town with the gateway, and twenty villages along a road. It measures what
+//! restricting replication to each village costs payees, on an ordinary day and in the worst case.
 
 use super::adversary::Kind as Adversary;
 use super::late_equivocation::{Losses, count, go_online, pay_limit};
@@ -11,13 +11,13 @@ use anyhow::Result;
 use serde_json::{Value, json};
 
 pub(crate) const VILLAGES: u32 = 20;
-/// Five villagers, two commuters and a bus passenger.
+/// Each village has five villagers, two commuters and a bus passenger.
 const PHONES_PER_VILLAGE: u32 = 8;
 const VILLAGES_PER_MARKET: u32 = 3;
 const MINUTES: u32 = 180;
 
-/// Runs a day with four double spenders, and adds the payees' outcomes. It fails unless every honest
-/// payment settles and every village converges.
+/// Runs a day with four double spenders, and adds the payees' outcomes to `total`. Fails unless
+/// every honest payment settles and every village converges.
 pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) -> Result<()> {
     let radio = json!({
         "villages": 1 + VILLAGES, "village_m": 50, "range_m": 40, "loss_percent": 10,
@@ -33,8 +33,9 @@ pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) 
     add_outcomes(&world, total)
 }
 
-/// Runs the worst case. A cheat spends its whole limit in each offline village, from a copy of its
-/// phone. Between two of its visits, a passenger who buys nothing stops in `stops` random villages.
+/// Runs the worst case: a double spender spends its whole limit in each offline village, from
+/// clones of its phone. Between its visits, a passenger who buys nothing syncs with the shops of
+/// `stops` random villages.
 pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) -> Result<Losses> {
     const CHEAT: u32 = 1;
     const PASSENGER: u32 = 2;

@@ -1,63 +1,64 @@
-//! What can happen in a run. Events are plain data: their bytes go into the trace, and a recorded
-//! run is a list of them.
+//! Simulation events. They are plain data, so that they can be hashed into the trace digest and
+//! recorded for replay.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::request::PaymentRequest;
 
-/// One thing that happens at its time. Nodes, banks and links are named by number.
+/// A scheduled simulation event. Nodes, banks and links are identified by number, and `site` is a
+/// gateway's node number.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) enum Event {
-    /// A node's radio listens for others.
+    /// A node scans for peers in radio range.
     Scan { node: u32 },
-    /// The handshake of a link is done at one end (0 opened it).
+    /// A link's handshake completes at one end. End 0 is the initiator.
     LinkUp { link: u64, end: u8 },
-    /// The two ends of a link part.
+    /// A link disconnects.
     LinkEnds { link: u64 },
     /// A frame arrives at one end of a link.
     Frame { link: u64, end: u8, bytes: Vec<u8> },
     /// A gossiped item arrives at one end of a link.
     Gossip { link: u64, end: u8, bytes: Vec<u8> },
-    /// A device asked to be woken.
+    /// A device's timer fires.
     Wake { node: u32, life: u32 },
-    /// A device's disk has something durable.
+    /// A pending write on a device's disk completes.
     Synced { node: u32, life: u32 },
-    /// A person has a moment.
+    /// A simulated user takes its next action.
     Person { node: u32 },
-    /// A payer has read a payee's request.
+    /// A payer scans a payee's payment request.
     Shown { payer: u32, payee: u32, request: Box<PaymentRequest> },
-    /// A device that was down starts.
+    /// A crashed device restarts.
     Restart { node: u32 },
-    /// A fault strikes: its kind, the how manieth of it, and how often it has waited for a device
-    /// in the state that it is to meet.
+    /// A fault is due. `count` is its index among faults of its kind, and `waited` is how often it
+    /// was postponed for lack of a device in the target state.
     Fault { kind: u8, count: u32, waited: u32 },
-    /// A fault passes.
+    /// A temporary fault ends.
     Recovers { kind: u8, node: u32 },
-    /// What a gateway has gathered goes to its bank.
+    /// A gateway submits its buffered items to its bank.
     Submit { site: u32 },
-    /// A gateway looks at everything that its node holds.
+    /// A gateway rescans its node's store for items to submit.
     Rescan { site: u32 },
-    /// The bank's disk has something durable.
+    /// The bank's pending writes become durable.
     BankSynced { bank: u32, life: u32 },
-    /// The bank does what is due.
+    /// The bank runs its periodic tasks.
     BankTick { bank: u32 },
-    /// The bank signs the time.
+    /// The bank signs a bulletin with the current time.
     Bulletin { bank: u32 },
-    /// The bank answers a request for a grant.
+    /// The bank handles a request for a new spending grant.
     Renew { bank: u32, author: [u8; 32] },
-    /// Somebody looks into why a bank has stopped.
+    /// An operator recovers a halted bank.
     Operator { bank: u32 },
-    /// An adversary has a moment.
+    /// An adversary's timer fires.
     Scheme { node: u32 },
-    /// The checkers look at everything.
+    /// The periodic storage check runs.
     Inspect,
-    /// Somebody asks others for money, to switch the phone off before they pay.
+    /// A user sends payment requests just before switching the phone off.
     Leaves { node: u32 },
-    /// A phone is switched off for long.
+    /// A phone is switched off for days.
     SwitchedOff { node: u32 },
-    /// Everybody sleeps for so many days more.
+    /// An idle day is skipped, with `days` of them remaining.
     Sleeps { days: u32 },
-    /// A gateway looks whom it can tell what its bank has decided.
+    /// A gateway notifies connected payees of payment outcomes.
     Tells { site: u32 },
-    /// A customer pays cash in at a bank's counter.
+    /// A customer deposits cash at a bank.
     PaysIn { bank: u32 },
 }

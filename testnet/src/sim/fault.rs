@@ -1,5 +1,5 @@
-//! Faults of machines: what may befall an honest device, its disk, its clock, its radio and its
-//! bank, and when. Each kind draws from a stream of its own.
+//! Fault injection for devices, disks, clocks, radio links and banks. Each kind of fault has its
+//! own PRNG stream.
 
 use super::coverage::State;
 use super::device::Clock;
@@ -9,8 +9,8 @@ use super::random::{Dice, Purpose};
 use super::world::World;
 use serde::{Deserialize, Serialize};
 
-/// Milliseconds between two looks for a device in the state that a fault is for, and how many looks
-/// it takes at most before it strikes whomever it meets.
+/// A fault waits for a device in its target state. It polls about every `WAIT_MS`, and after
+/// `WAITS_MAX` attempts hits a random device instead.
 const WAIT_MS: u64 = 5_000;
 const WAITS_MAX: u32 = 120;
 
@@ -18,38 +18,38 @@ const WAITS_MAX: u32 = 120;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// A device goes down between any two of its actions, and starts again.
+    /// A device crashes between two of its actions, and restarts later.
     Crash,
-    /// A device goes down while something is on its way to the disk.
+    /// A device crashes while a disk write is pending.
     CrashUnsynced,
-    /// A disk takes no writes.
+    /// A disk rejects all writes.
     FullDisk,
-    /// A disk takes seconds for a write.
+    /// Disk writes take seconds.
     SlowDisk,
-    /// Some reads of a disk fail.
+    /// The next few disk reads fail.
     ReadErrors,
-    /// A clock jumps, by days at most.
+    /// A clock jumps by up to three days in either direction.
     ClockJump,
     /// A clock runs fast or slow.
     ClockDrift,
-    /// The mesh falls into two halves for hours.
+    /// The mesh splits into two partitions for up to four hours.
     Partition,
-    /// Everybody sleeps for hours or days; only gateways run.
+    /// All links drop, and no node scans for peers for 4 to 60 hours.
     Night,
-    /// All links of a device end at once, in the middle of frames.
+    /// All links of a device drop at once, losing frames in flight.
     LinksCut,
-    /// Nearly nothing gets through anywhere.
+    /// Radio jamming makes 90% of connection attempts fail.
     Jam,
-    /// A gateway goes down, and with the first of a bank the bank.
+    /// A gateway crashes. If it is its bank's first gateway, the bank crashes too.
     GatewayCrash,
-    /// A phone is lost; its person restores a backup, which has no keys, on a new one.
+    /// A phone is lost, and its owner enrols a new one with new keys.
     NewPhone,
-    /// A bank is started from an old copy of its books.
+    /// A bank restarts from a stale backup of its journal.
     BankRestored,
 }
 
 impl Kind {
-    /// Every kind.
+    /// All fault kinds.
     pub const ALL: [Self; 14] = [
         Self::Crash,
         Self::CrashUnsynced,
@@ -67,7 +67,7 @@ impl Kind {
         Self::BankRestored,
     ];
 
-    /// How often the default mix has it strike at most.
+    /// Returns the maximum number of occurrences in a random scenario.
     pub(super) fn most(self) -> u32 {
         match self {
             Self::Crash | Self::CrashUnsynced | Self::LinksCut => 12,
@@ -92,7 +92,7 @@ impl Kind {
 }
 
 impl World {
-    /// Says when every fault of the scenario strikes.
+    /// Schedules all of the scenario's faults at random times.
     pub(super) fn plan_faults(&mut self) {
         let storm_ms = u64::from(self.scenario.minutes) * 60_000;
         for (kind, times) in self.scenario.faults.clone() {
@@ -116,13 +116,13 @@ impl World {
         let (sites, all) = (self.scenario.gateways, self.nodes.len() as u32);
         let targets = match kind {
             Kind::GatewayCrash => 0..sites,
-            // The books stand at the first of a bank's gateways.
+            // Each bank's journal is hosted on its first gateway.
             Kind::BankRestored => 0..u32::from(self.scenario.banks),
             Kind::ClockJump | Kind::ClockDrift | Kind::NewPhone => sites..all,
             _ => 0..all,
         };
         let from = dice.between(targets.start.into(), u64::from(targets.end) - 1) as u32;
-        // Some states last for milliseconds: each fault waits a while for the one that it is for.
+        // Some states last only milliseconds, so each fault waits a while for its target state.
         let wanted = State::ALL[(self.seed.wrapping_add(count.into()) % 6) as usize];
         let wanted = wanted.may_meet(kind).then_some(wanted);
         let met = wanted.and_then(|wanted| {
@@ -211,7 +211,7 @@ impl World {
         }
     }
 
-    /// Ends every link between the two halves.
+    /// Drops every link that crosses the network partition.
     fn cut_across(&mut self) {
         let Some(sides) = self.air.sides.clone() else { return };
         let across = |ends: [u32; 2]| sides[ends[0] as usize] != sides[ends[1] as usize];
@@ -231,13 +231,13 @@ impl World {
         }
     }
 
-    /// All faults pass at once.
+    /// Ends the faults that affect the whole radio network.
     pub(super) fn faults_pass(&mut self) {
         self.air.jammed = false;
         self.air.silent_until_ms = 0;
     }
 
-    /// A phone is lost with its keys. Its bank freezes them, and its person goes on with new ones.
+    /// Simulates a lost phone: the bank freezes its key, and the owner enrols a new phone.
     fn lose_phone(&mut self, node: u32) {
         if !self.node(node).is_honest() || !self.node(node).device.is_up() {
             return;
@@ -246,7 +246,7 @@ impl World {
         let Some(old) = self.node(node).device.identity.map(|it| it.author()) else { return };
         let bank = node % u32::from(self.scenario.banks);
         if self.hosts[bank as usize].bank.is_none() {
-            return; // Nobody at the bank to tell: the phone turns up again.
+            return; // The bank is down, so the loss cannot be reported: treat it as a plain crash.
         }
         let reason = hundi_ledger::record::freeze::FreezeReason::Lost;
         let author = old.key;
@@ -256,7 +256,7 @@ impl World {
         let at = self.node(node);
         at.identities.push(identity);
         at.device.identity = Some(identity);
-        // The backup's wallet belongs to the lost key: the new phone keeps nothing of it.
+        // The old wallet belongs to the lost key, so the new phone starts with an empty disk.
         at.device.replace_disk(Default::default());
         self.restart(node);
         if let Err(error) = self.enrol(node) {

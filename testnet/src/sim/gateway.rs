@@ -1,5 +1,5 @@
-//! Gateways: what their node hears goes to the bank's intake, what the bank signs goes to the mesh
-//! through every gateway of that bank, and a bank that starts does first what the real one does.
+//! Simulated gateways. Each submits the items that its node receives to its bank, and publishes the
+//! bank's signed records to the mesh. A bank starts with the same steps as in the real gateway.
 
 use super::Invariant;
 use super::event::Event;
@@ -17,15 +17,15 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Key, Shelf};
 
-/// Items in one submission.
+/// Maximum number of items per submission to the bank.
 const SUBMIT_ITEMS_MAX: usize = 1_024;
-/// Milliseconds between two looks at everything that a gateway's node holds.
+/// Interval between full scans of a gateway node's store.
 const RESCAN_MS: u64 = 300_000;
-/// Milliseconds between two ticks of a bank.
+/// Interval between a bank's periodic ticks.
 const TICK_MS: u64 = 30_000;
 
 impl World {
-    /// A gateway's node tells of something that its bank may want.
+    /// Handles an engine event on a gateway, buffering any item that its bank needs.
     pub(super) fn gather(
         &mut self,
         site: u32,
@@ -55,7 +55,7 @@ impl World {
         }
     }
 
-    /// Whether an item is of use to a bank, as the gateway decides it.
+    /// Whether a gateway should submit `item` to `bank`.
     pub(super) fn wants(&self, bank: u32, item: &[u8]) -> bool {
         let host = &self.hosts[bank as usize];
         let Ok(decoded) = Item::decode(&self.network.id(), item) else { return false };
@@ -78,16 +78,16 @@ impl World {
         let Some(bank) = at.site.filter(|_| at.device.is_up()) else { return };
         let items = std::mem::take(&mut at.gathered);
         for items in items.chunks(SUBMIT_ITEMS_MAX) {
-            // A bank that is down takes nothing: the next look at everything brings it.
+            // If the bank is down, the next rescan resubmits the items.
             self.ask_bank(bank, Input::Submit { items: items.to_vec() });
             self.route_payments(site, bank, items);
         }
     }
 
-    /// Hands over everything that a gateway's node holds.
+    /// Submits the relevant items in a gateway node's store, and schedules the next rescan.
     pub(super) fn rescan(&mut self, site: u32) {
         self.look_at_everything(site);
-        // A village with a box lives for weeks, and its bank never fails: it misses nothing.
+        // Courier experiments run for weeks without bank failures, so they need no further rescans.
         if self.scenario.ways.village.is_none() {
             self.schedule.after(RESCAN_MS, Event::Rescan { site });
         }
@@ -104,7 +104,8 @@ impl World {
         }
     }
 
-    /// Has a bank decide; what follows waits for its disk. Returns whether it was not refused.
+    /// Passes an input to a bank, and schedules the disk sync that releases its outputs. Returns
+    /// whether the bank accepted the input.
     pub(super) fn ask_bank(&mut self, bank: u32, input: Input) -> bool {
         if let Input::Submit { items } = &input {
             self.witness.submitted(bank, &self.network.id(), items);
@@ -136,7 +137,7 @@ impl World {
         }
     }
 
-    /// What a bank has decided is durable: now it may be told.
+    /// Completes a bank's pending writes, checks the new events, and publishes the signed records.
     pub(super) fn bank_synced(&mut self, bank: u32, life: u32) {
         let host = &mut self.hosts[bank as usize];
         if host.life != life || host.bank.is_none() {
@@ -175,13 +176,14 @@ impl World {
         }
     }
 
-    /// What the mesh may lack since a gateway's last run.
+    /// Republishes all of the bank's records, in case the mesh missed some while the gateway was
+    /// down.
     pub(super) fn publish_records(&mut self, site: u32, bank: u32) {
         let records = self.hosts[bank as usize].records();
         self.publish_at(site, &records);
     }
 
-    /// A bank's process goes down; what had reached its disk will count.
+    /// Crashes a bank's process. A random prefix of its pending writes survives.
     pub(super) fn crash_bank(&mut self, bank: u32) {
         let unsynced = self.hosts[bank as usize].unsynced() as u64;
         let kept = self.disks[bank as usize].below(unsynced + 1) as usize;
@@ -189,7 +191,8 @@ impl World {
         self.books_events(bank, &durable);
     }
 
-    /// A bank's process starts: certificates, its file of operations, what its nodes hold, what is due, the time.
+    /// Starts a bank: replays its journal, installs its certificates, checks its operations file,
+    /// submits its gateways' stored items, runs due tasks and signs a bulletin.
     pub(super) fn start_bank(&mut self, bank: u32) {
         if let Err(error) = self.hosts[bank as usize].start() {
             return self.violated(Invariant::Durable, format!("bank {bank}: {error:#}"));
@@ -221,14 +224,15 @@ impl World {
         self.schedule.after(wait_ms, Event::Bulletin { bank });
     }
 
-    /// The bank's policy: whoever asks gets the next grant if the account holds as much.
+    /// Handles a grant request. The simulated bank issues the next spending grant whenever the
+    /// account can fund it.
     pub(super) fn renew(&mut self, bank: u32, author: [u8; 32]) {
         if !self.renew_standing(bank, PublicKey(author), false) {
             self.issue(bank, PublicKey(author));
         }
     }
 
-    /// Issues the next grant to an author, on the scenario's terms.
+    /// Issues the next spending grant to `author`, on the scenario's terms.
     pub(super) fn issue(&mut self, bank: u32, author: PublicKey) -> Option<Serial> {
         let limit = Amount::new(LIMIT).ok()?;
         let terms = GrantTerms {

@@ -1,40 +1,38 @@
-//! Graphs of who hears whom, for experiments in which nobody moves: one component, nobody with more
-//! than six neighbours.
+//! Static network topologies for experiments without movement. Each graph is connected, with at
+//! most six neighbours per node.
 
 use super::random::{Dice, Purpose};
 use clap::ValueEnum;
 use serde::Serialize;
 use std::collections::{BTreeSet, VecDeque};
 
-/// Neighbours that a node has at most.
+/// Maximum number of neighbours per node.
 const DEGREE_MAX: usize = 6;
-/// Neighbours that a node of a random graph has at least.
+/// Minimum number of neighbours per node in a random graph.
 const DEGREE_MIN: usize = 3;
-/// Links per hundred nodes of a sparse graph: two thirds of what the degree allows.
+/// Links per hundred nodes in a sparse graph: two thirds of what `DEGREE_MAX` allows.
 const LINKS_PERCENT: usize = 200;
-/// Draws for one link before the graph is taken as full.
+/// Random attempts per node to add links before giving up.
 const DRAWS_MAX: usize = 64;
 
-/// How a graph is made.
+/// The topology of a static network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Shape {
-    /// Three to six neighbours each, at random: short ways, and several of them.
+    /// Three to six random neighbours per node, giving short, redundant paths.
     Random,
-    /// A random tree with random links added: a tenth of the nodes hang on one neighbour alone.
+    /// A random tree with extra random links. A tenth of the nodes have only one neighbour.
     Sparse,
-    /// A square grid, four neighbours each: the long ways of a village in which everybody hears
-    /// only the houses next door.
+    /// A square grid with four neighbours per node, giving long paths.
     Grid,
 }
 
-/// Who hears whom.
+/// An undirected graph of the nodes in radio range of each other.
 pub(super) struct Graph {
     neighbours: Vec<BTreeSet<u32>>,
 }
 
 impl Graph {
-    /// A graph of so many nodes.
     pub(super) fn new(seed: u64, shape: Shape, nodes: u32) -> Self {
         let mut graph = Self { neighbours: vec![BTreeSet::new(); nodes as usize] };
         match shape {
@@ -53,7 +51,8 @@ impl Graph {
         let nodes = self.neighbours.len();
         let mut links = 0;
         for node in 1..nodes {
-            // Some earlier node always has room: a tree's degrees are below two on average.
+            // Terminates because a tree's mean degree is below two, so some earlier node has a free
+            // slot.
             while !self.link(node, dice.below(node as u64) as usize) {}
             links += 1;
         }
@@ -65,7 +64,7 @@ impl Graph {
         }
     }
 
-    /// Gives every node as many neighbours as it has at least, where others have room.
+    /// Adds random links to raise every node to `DEGREE_MIN` neighbours, where possible.
     fn thicken(&mut self, dice: &mut Dice) {
         let nodes = self.neighbours.len();
         for node in 0..nodes {
@@ -90,7 +89,8 @@ impl Graph {
         }
     }
 
-    /// Links two nodes that have room and are not linked.
+    /// Links two nodes. Returns `false` if they are the same, already linked, or one is at
+    /// `DEGREE_MAX`.
     fn link(&mut self, one: usize, other: usize) -> bool {
         let room = |node: usize| self.neighbours[node].len() < DEGREE_MAX;
         if one == other || !room(one) || !room(other) {
@@ -100,7 +100,7 @@ impl Graph {
         self.neighbours[one].insert(other as u32)
     }
 
-    /// Every link once.
+    /// Iterates over the links, yielding each once.
     pub(super) fn links(&self) -> impl Iterator<Item = [u32; 2]> + '_ {
         let of = |(node, around): (u32, &BTreeSet<u32>)| -> Vec<[u32; 2]> {
             around.range(node..).map(|other| [node, *other]).collect()
@@ -108,12 +108,11 @@ impl Graph {
         (0..).zip(&self.neighbours).flat_map(of)
     }
 
-    /// Who hears a node.
     pub(super) fn around(&self, node: u32) -> Vec<u32> {
         self.neighbours[node as usize].iter().copied().collect()
     }
 
-    /// The node farthest from another one, and how many links lie between.
+    /// Returns the node farthest from `from`, and its distance in hops.
     pub(super) fn farthest(&self, from: u32) -> (u32, u32) {
         let mut seen = BTreeSet::from([from]);
         let mut queue = VecDeque::from([(from, 0)]);

@@ -1,6 +1,7 @@
-//! People in a group, for some hours: they edit bills wherever they are, pass boards whose line may break and whose disk may be lost, and
-//! pay their shares at a bank that crashes, is restored and has a wrong clock. Its hold inputs come late, twice or never.
-//! Then everybody comes to town.
+//! Experiment: a group shares bills for a few hours. Members edit bills offline, and sync through
+//! message boards that lose messages and data. They pay their shares at a bank that crashes, is
+//! restored and has a wrong clock, and whose escrow inputs are delayed, duplicated or lost. Finally
+//! all members sync and the results are checked.
 
 use super::random::{Dice, Purpose};
 use super::restore::File;
@@ -23,19 +24,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const PEOPLE: usize = 5;
 const STEPS: usize = 400;
-/// Seconds for which shares can be paid, at most.
+/// Maximum time for which a bill accepts shares, in seconds.
 const OPEN_S: u64 = 3_600;
-/// What is put on each one's account: not always enough.
+/// Initial deposit per account, in minor units. It does not cover every bill.
 const FUNDS: u64 = 2_500;
 
-/// What one seed came to.
+/// Results of the group experiment for one seed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// Bills that were paid.
+    /// Number of bills paid in full.
     pub paid: usize,
-    /// Shares that returned.
+    /// Number of shares returned to their payers.
     pub returned: usize,
-    /// Bills of which two people had written different things at once.
+    /// Number of bills with conflicting concurrent edits.
     pub disputed: usize,
 }
 
@@ -44,21 +45,21 @@ struct Experiment {
     dice: Dice,
     currency: Currency,
     people: Vec<(CustomerId, Group)>,
-    /// The bank's, and those of two boxes.
+    /// The message boards of the bank and of two village hubs.
     boards: [InMemory; 3],
-    /// The terms of every attempt that somebody has asked for.
+    /// The escrow terms of every attempt to collect a bill.
     agreed: BTreeMap<EscrowId, HoldTerms>,
-    /// Inputs that gateways have not delivered yet.
+    /// Escrow inputs that gateways have not delivered to the bank yet.
     on_the_way: Vec<HoldInput>,
     bills: BTreeSet<String>,
-    /// The length of the journal after the last rebuild, which gives events new dates.
+    /// Length of the journal after the last rebuild, which gives events new timestamps.
     rebuilt_events: usize,
 }
 
-/// Runs one seed.
+/// Runs the experiment with one seed.
 ///
 /// # Errors
-/// When something was violated.
+/// Fails if an invariant is violated.
 pub fn run(seed: u64) -> Result<Outcome> {
     let parts = json!({
         "nodes": PEOPLE, "gateways": 1, "banks": 1, "minutes": 60, "heals": false, "visits": true,
@@ -165,7 +166,8 @@ impl Experiment {
         Ok(())
     }
 
-    /// Each question and each answer is lost with that chance. The phone is closed afterwards.
+    /// Syncs a member with a message board, losing each request and response with probability
+    /// `lost_percent`. Then saves and reloads the member's state.
     fn visit(&mut self, who: usize, board: usize, lost_percent: u64) -> Result<()> {
         let (group, mut brings) = (&mut self.people[who].1, false);
         while !self.dice.percent(lost_percent) {
@@ -198,7 +200,8 @@ impl Experiment {
         Ok(group.edit(Edit::Bill(bill.to_owned(), change), &dice.bytes())?)
     }
 
-    /// Asks for the bill as this phone has it, in a new attempt. The journal must refuse it if another one is open or has paid.
+    /// Starts a new attempt to collect the bill, as this member sees it. The journal must reject it
+    /// if another attempt is open or paid.
     fn collect(&mut self, who: usize, bill: &str) -> Result<()> {
         let group = &self.people[who].1;
         let (members, bill) = (group.view().members, group.bill(bill).context("its bill")?);
@@ -237,7 +240,7 @@ impl Experiment {
         Ok(())
     }
 
-    /// Accepts every request that waits.
+    /// Queues payment of the member's share of every open bill.
     fn pay(&mut self, who: usize) -> Result<()> {
         let from = self.people[who].0;
         let inputs = self.bank()?.holds_of(from).filter_map(|hold| {
@@ -249,7 +252,8 @@ impl Experiment {
         Ok(())
     }
 
-    /// Rebuilds the books from their last copy and the operations file.
+    /// Rebuilds the journal from its last backup and the operations file, and checks that no
+    /// balance or hold changes.
     fn restore(&mut self) -> Result<()> {
         let state = |it: &Self| -> Result<_> {
             let bank = it.bank()?;
@@ -270,7 +274,7 @@ impl Experiment {
         Ok(())
     }
 
-    /// Ticks and decides with a clock that is a year ahead.
+    /// Runs a tick and delivers all inputs while the bank's clock is a year ahead.
     fn jump_clock(&mut self) {
         self.world.hosts[0].clock_ahead_s = 365 * 86_400;
         self.world.ask_bank(0, Input::Tick);
@@ -284,7 +288,7 @@ impl Experiment {
         }
     }
 
-    /// No hold expires early or takes a share late.
+    /// Checks that no escrow hold expired early or accepted a share after its deadline.
     fn check_deadlines(&self) -> Result<()> {
         for event in self.world.hosts[0].events().iter().skip(self.rebuilt_events) {
             let is_late = |pot| self.agreed[&pot].deadline <= Some(event.at);
@@ -301,7 +305,8 @@ impl Experiment {
         Ok(())
     }
 
-    /// Some of what is on the way is lost, some comes twice or later; and the bank may crash before its disk has it.
+    /// Delivers the queued inputs unreliably: some are lost, duplicated or delayed. The bank may
+    /// then crash before persisting them.
     fn deliver(&mut self) {
         for input in std::mem::take(&mut self.on_the_way) {
             if self.dice.percent(25) {
@@ -320,7 +325,7 @@ impl Experiment {
     fn heal(&mut self) -> Result<()> {
         (0..2 * PEOPLE).try_for_each(|who| self.visit(who % PEOPLE, 0, 0))?;
         self.world.pass(OPEN_S * 1_000);
-        // These inputs come after every deadline.
+        // These inputs arrive after every deadline.
         self.deliver_all();
         self.world.ask_bank(0, Input::Tick);
         self.check_deadlines()?;
@@ -329,7 +334,8 @@ impl Experiment {
         self.world.still_holds()
     }
 
-    /// Everybody has the same bills, no money is held, and each account has changed by the bills that were paid and by nothing else.
+    /// Checks that all members have the same bills, no money remains in escrow, and each balance
+    /// changed by exactly the paid bills.
     fn judge(&self) -> Result<Outcome> {
         let (bank, first) = (self.bank()?, &self.people[0].1);
         let mut outcome = Outcome::default();

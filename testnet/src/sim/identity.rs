@@ -1,4 +1,4 @@
-//! Who is who: the network, its banks and the keys of every author, all of them from the seed.
+//! Derives the network definition, bank keys and device keys from the run's seed.
 
 use super::random::{Dice, Purpose};
 use hundi_ledger::id::{AuthorId, BankNumber};
@@ -7,15 +7,16 @@ use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 use hundi_people::Bank;
 
-/// When every run begins, Unix seconds.
+/// Start time of every run, in Unix seconds.
 pub(super) const START: u32 = 1_700_000_000;
-/// Seconds between two bulletins.
+/// Interval between a bank's signed time bulletins.
 pub(super) const EPOCH_SECONDS: u32 = 300;
 
-/// Numbers of keys: those of banks stand above those of authors.
+/// First key number for banks, above those of devices.
 const BANKS: u32 = 1 << 24;
 
-/// The secrets of one author. A number names them, so that they can be made again at every start.
+/// A device's identity. Its secret keys are derived again from the seed and key number at every
+/// start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Identity {
     seed: u64,
@@ -44,13 +45,13 @@ fn secrets(seed: u64, number: u32) -> (SecretKey, SealingSecret) {
     (SecretKey::from_seed(&dice.bytes()), SealingSecret::from_bytes(&dice.bytes()))
 }
 
-/// What a bank signs and opens with.
+/// Returns a bank's signing and decryption secrets.
 pub(super) fn bank(seed: u64, number: BankNumber) -> Bank {
     let secret = |of| Dice::new(seed, Purpose::Key(BANKS + 8 * u32::from(number.0) + of)).bytes();
     Bank { number, name: "Bank", seeds: [0, 1, 2, 3].map(secret) }
 }
 
-/// A network of banks 1 to `banks`.
+/// Returns a network with banks numbered 1 to `banks`.
 pub(super) fn network(seed: u64, banks: u16) -> Network {
     let banks = (1..=banks).map(|number| bank(seed, BankNumber(number)));
     hundi_people::network("Simulator", START, EPOCH_SECONDS, &banks.collect::<Vec<_>>())

@@ -1,6 +1,7 @@
-//! The attack that a filtering gateway makes easier. A cheat spends its whole limit, lets the
-//! payment settle, and then pays other shops from copies of the phone that were made before. A shop
-//! that replicates the bank holds the cheat's checkpoint and refuses. A filtered shop does not.
+//! Experiment: a double spend that gateway filtering makes easier. The attacker spends its whole
+//! limit, lets the payment settle, then pays other shops from earlier clones of its phone. A shop
+//! that replicates all of the bank's records has the attacker's checkpoint and refuses. A shop that
+//! receives only filtered records does not.
 
 use super::people::LIMIT;
 use super::random::{Dice, Purpose};
@@ -14,21 +15,23 @@ use serde_json::json;
 const GATEWAY: u32 = 0;
 const CHEAT: u32 = 1;
 const FIRST_PAYEE: u32 = 2;
-/// Shops that meet nobody but the cheat. Each has its own copy of the cheat's phone.
+/// Number of shops. Each is isolated from the others, and is paid by its own clone of the
+/// attacker's phone.
 pub(crate) const SHOPS: u32 = 12;
 const MINUTES_PER_VISIT: u32 = 10;
 const MINUTE_MS: u64 = 60_000;
 
-/// Counts the double spends that shops accepted and lost. Each is one whole limit.
+/// Numbers of double spends that shops accepted and lost. Each is for the whole offline limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Losses {
     pub(crate) accepted: u64,
-    /// Accepted, and not paid once all claims had ended.
+    /// Payments that were accepted but still unpaid after all claim deadlines.
     pub(crate) lost: u64,
 }
 
-/// Runs the attack against shops that are online for one minute in every `sync_minutes`. The cheat
-/// waits until all have been online since the settlement, because any release accepts before that.
+/// Runs the attack against shops that are online for one minute in every `sync_minutes`. The
+/// attacker waits until every shop has been online since the settlement, because before that every
+/// release accepts.
 pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Losses> {
     let parts = json!({
         "nodes": 2 + 2 * SHOPS, "gateways": 1, "banks": 1, "minutes": 60,
@@ -81,7 +84,7 @@ pub(super) fn go_online(world: &mut World, phones: impl IntoIterator<Item = u32>
     world.cut_links(GATEWAY);
 }
 
-/// Counts the payments that were accepted, and those of them that are settled.
+/// Returns the number of accepted payments, and how many of them are settled.
 pub(super) fn count(world: &World) -> (u64, u64) {
     let accepted = world.truth.payments.iter().filter(|(_, it)| it.accepted_by.is_some());
     let outcomes = accepted.map(|(id, _)| world.truth.books[0].outcomes.get(id));
@@ -97,7 +100,8 @@ mod tests {
     #[test]
     fn filtered_shops_accept_equivocations_only_until_the_proof_reaches_them() {
         assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Losses::default());
-        // The first victim reports within 30 minutes, and all others hear within 30 more.
+        // The first victim reports within 30 minutes, and all other shops get the proof within 30
+        // more.
         let accepted = run(1, Releases::CURRENT, 30).unwrap().accepted;
         assert!((1..=6).contains(&accepted), "{accepted}");
     }

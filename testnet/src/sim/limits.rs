@@ -1,4 +1,5 @@
-//! For how many hours people have no limit, by how they reach their bank: whole devices and a whole bank, for weeks.
+//! Experiment: for how many hours a phone cannot pay offline, depending on how often it reaches its
+//! bank. It runs complete devices and a bank for three weeks.
 
 use super::people::LIMIT;
 use super::random::{Dice, Purpose};
@@ -14,21 +15,20 @@ use serde::Serialize;
 use serde_json::json;
 use std::time::Instant;
 
-/// Milliseconds of an hour.
 const HOUR_MS: u64 = 3_600_000;
-/// Milliseconds for which two stand together.
+/// Duration of an uninterrupted link between two nodes.
 const MEETING_MS: u64 = 40_000;
-/// Minor units that a week brings.
+/// Weekly income, in minor units.
 const WAGE: u64 = LIMIT;
-/// Minor units below which nobody misses a limit.
+/// Balance, in minor units, below which being unable to pay does not count as an outage.
 const LEAST: u64 = 100;
-/// Days of one run.
+/// Simulated days per run.
 pub const DAYS: u64 = 21;
 
-/// Has everybody live so many times, each with a seed of its own.
+/// Runs every usage pattern in [`LIVES`] with seeds 1 to `seeds`, and tabulates the results.
 ///
 /// # Errors
-/// When a world breaks a law, or a person interrupts.
+/// Fails if an invariant is violated or the user interrupts.
 pub fn weeks(seeds: u64) -> Result<Report> {
     let columns =
         ["life", "hours", "% without a limit", "% left on average", "payments", "too large"];
@@ -51,22 +51,23 @@ pub fn weeks(seeds: u64) -> Result<Report> {
     Ok(Report { facts, tables: vec![table], elapsed_ms, ..Report::default() })
 }
 
-/// How somebody lives.
+/// A usage pattern: how often and by which route a phone reaches its bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Life {
-    /// In words.
+    /// Label for the report.
     pub name: &'static str,
-    /// Hours between two contacts, at most; the least is a little more than half.
+    /// Maximum hours between contacts. The minimum is half of this, rounded up.
     pub every_h: u64,
-    /// Percent of contacts that are with a neighbour who reaches the bank later, and comes back the next time.
+    /// Percentage of contacts that are with a courier, who reaches the bank later and brings the
+    /// response to the next contact.
     pub courier_percent: u64,
-    /// Percent of contacts that end before anything has come back.
+    /// Percentage of contacts that are cut before any response arrives.
     pub cut_percent: u64,
-    /// Whether all money is paid out, once a day, and comes back once a week.
+    /// Whether the user spends daily from a small balance, and receives a weekly wage.
     pub weekly: bool,
 }
 
-/// The lives that are measured.
+/// The usage patterns that are measured.
 pub const LIVES: [Life; 6] = [
     Life {
         name: "gateway every 3 hours",
@@ -112,23 +113,23 @@ pub const LIVES: [Life; 6] = [
     },
 ];
 
-/// What came of one run.
+/// Availability of offline payments in one run, sampled hourly.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Hours {
-    /// Hours that were looked at.
+    /// Number of hours sampled.
     pub all: u64,
-    /// Those in which nothing could be promised, although there was money.
+    /// Hours in which the phone could not pay offline although the account had funds.
     pub without: u64,
-    /// What was left to promise, percent of the limit, over all hours.
+    /// Sum over all hours of the spendable share of the limit, in percent.
     pub in_hand: u64,
-    /// Payments made.
+    /// Number of payments made.
     pub paid: u64,
-    /// Payments that the phone could not promise.
+    /// Number of payments that the phone could not make.
     pub refused: u64,
 }
 
 impl Hours {
-    /// Both together.
+    /// Returns the sum of two results.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -141,10 +142,10 @@ impl Hours {
     }
 }
 
-/// Lives one life for [`DAYS`].
+/// Runs one usage pattern for [`DAYS`] days.
 ///
 /// # Errors
-/// When something was violated.
+/// Fails if an invariant is violated.
 pub fn run(seed: u64, life: &Life) -> Result<Hours> {
     let parts = json!({
         "nodes": 3, "gateways": 1, "banks": 1, "minutes": 60, "payments_per_hour": 1,
@@ -162,7 +163,7 @@ pub fn run(seed: u64, life: &Life) -> Result<Hours> {
 }
 
 const GATEWAY: u32 = 0;
-/// Has a standing limit, as the next one.
+/// The measured phone. It has a self-renewing offline limit, as does the courier.
 const PHONE: u32 = 2;
 const SHOP: u32 = 1;
 const COURIER: u32 = 3;
@@ -209,7 +210,7 @@ impl Weeks {
         Ok(self.hours)
     }
 
-    /// What a bank does every minute.
+    /// Runs the bank's periodic tasks and limit renewals.
     fn bank_looks(&mut self) {
         self.world.ask_bank(0, Input::Tick);
         self.world.renew_all(0);
@@ -221,7 +222,7 @@ impl Weeks {
         self.world.drop_link(link);
     }
 
-    /// Buys something; once a week the wage comes.
+    /// Makes one purchase, then deposits the weekly wage if `wage` is set.
     fn shops(&mut self, wage: bool) -> Result<()> {
         let minor = self.dice.pick(&[500, 1_000, 2_000, 4_000]).context("a price")?;
         self.world.ask(SHOP, PHONE, minor);
@@ -242,7 +243,7 @@ impl Weeks {
         self.world.operate(0, kind(customer), minor)
     }
 
-    /// Whether its owner has money at the bank.
+    /// Whether the phone's owner has at least `BALANCE_MIN` at the bank, including reserves.
     fn has_money(&mut self) -> Option<bool> {
         let at = self.world.node(PHONE);
         let (customer, author) = (at.customer?, at.device.identity?.author());
@@ -257,7 +258,7 @@ impl Weeks {
         Some(free + reserved.sum::<u64>() >= LEAST)
     }
 
-    /// Whether something can be promised this hour.
+    /// Samples whether, and how much, the phone can pay offline this hour.
     fn look(&mut self) -> Result<()> {
         let now_ms = self.world.now_ms();
         let device = &self.world.node(PHONE).device;

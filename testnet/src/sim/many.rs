@@ -1,5 +1,5 @@
-//! Many seeds: several run at once, each in a thread of its own, and are looked at one after the
-//! other in their order, so that what is reported does not depend on how many there are.
+//! Runs many seeds on parallel threads. Results are consumed in seed order, so that the report does
+//! not depend on the number of threads.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,15 +7,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use tokio::sync::mpsc::channel;
 
-/// The first of the seeds that a text stands for. Short enough to be read aloud, and far from those
-/// that somebody has chosen.
+/// Derives a seed from a text. At 48 bits, it is short enough to read out and unlikely to be near a
+/// hand-picked seed.
 pub(super) fn seed_of(text: &str) -> u64 {
     let [a, b, c, d, e, f, ..] = *blake3::hash(text.as_bytes()).as_bytes();
     u64::from_le_bytes([a, b, c, d, e, f, 0, 0])
 }
 
-/// Lives through every seed, `jobs` at once, and looks at what came of them in order. The first
-/// error ends it.
+/// Calls `run_seed` for every seed on `jobs` threads, and passes the results to `consume` in seed
+/// order. Stops at the first error.
 pub(super) fn in_order<T: Send, E>(
     seeds: Range<u64>,
     jobs: usize,
@@ -25,14 +25,14 @@ pub(super) fn in_order<T: Send, E>(
     let jobs = jobs.max(1);
     let next = AtomicU64::new(seeds.start);
     thread::scope(|scope| {
-        // As many may wait to be looked at as are lived through meanwhile.
+        // Buffer one result per thread.
         let (sender, mut receiver) = channel(jobs);
         for _ in 0..jobs {
             let (sender, next, live) = (sender.clone(), &next, &live);
             scope.spawn(move || {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
-                    // Nobody listens any more after an error.
+                    // The receiver is dropped after an error.
                     if seed >= seeds.end || sender.blocking_send((seed, live(seed))).is_err() {
                         return;
                     }

@@ -1,36 +1,35 @@
-//! Where people are. Places are points in centimetres; everybody walks or rides from one to the
-//! next and stays a while. Whole numbers only, so that every machine agrees.
+//! Mobility model: each person travels between random points, and stays at each for a while. It
+//! uses only integer centimetres, so that results are identical on every machine.
 
 use super::random::{Dice, Purpose};
 use super::scenario::Radio;
 
-/// A point, centimetres east and north of the town's middle.
+/// A position, in centimetres east and north of the town centre.
 pub(super) type Point = (i64, i64);
 
-/// Metres between the middles of two villages.
+/// Distance between the centres of neighbouring villages, in metres.
 const APART_M: u64 = 1_500;
-/// Villages in one row.
 const ROW: u32 = 100;
 
-/// How somebody lives.
+/// A node's movement pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Habit {
     /// Never moves.
     Stays,
-    /// Walks about the village, and now and then to the market in town.
+    /// Walks around the village, and occasionally to the market.
     Villager,
-    /// Sleeps in the village, works in town.
+    /// Alternates between the home village and the town.
     Commuter,
-    /// Rides from village to village by way of the town.
+    /// Travels between random villages via the town.
     Bus,
 }
 
-/// Somebody on the way from one point to the next, or staying at it.
+/// A node's current journey and movement pattern.
 pub(super) struct Mover {
     dice: Dice,
     habit: Habit,
     village: u32,
-    /// The village with the market or the workplace.
+    /// The village whose market this person visits.
     market: u32,
     away: bool,
     from: Point,
@@ -46,7 +45,7 @@ fn middle(village: u32) -> Point {
 }
 
 impl Mover {
-    /// Somebody of the numbered village.
+    /// Places node `number` in `village`.
     pub(super) fn new(seed: u64, number: u32, village: u32, habit: Habit, radio: &Radio) -> Self {
         let mut dice = Dice::new(seed, Purpose::Movement(number));
         let at = match habit {
@@ -69,14 +68,15 @@ impl Mover {
         }
     }
 
-    /// Has a villager go to the middle one of every `count` villages, instead of the town.
+    /// Sends a villager to the market in the middle village of each group of `count`, instead of
+    /// the town.
     pub(super) fn use_local_market(&mut self, count: u32) {
         if self.habit == Habit::Villager {
             self.market = self.village / count * count + count / 2;
         }
     }
 
-    /// Where it is at a time that is not before the last one asked about.
+    /// Returns the position at `now_ms`, which must not decrease between calls.
     pub(super) fn at(&mut self, now_ms: u64, villages: u32, radio: &Radio) -> Point {
         if self.habit != Habit::Stays && now_ms >= self.leaves_ms {
             self.leave(now_ms, villages, radio);
@@ -89,7 +89,7 @@ impl Mover {
         (part(self.from.0, self.to.0), part(self.from.1, self.to.1))
     }
 
-    /// Chooses where to go next, and for how long.
+    /// Picks the next destination and the length of the stay.
     fn leave(&mut self, now_ms: u64, villages: u32, radio: &Radio) {
         let minute = 60_000;
         let (village, cm_per_s, stays_ms) = match self.habit {
@@ -124,7 +124,6 @@ fn spot(dice: &mut Dice, village: u32, radio: &Radio) -> Point {
     (x + off(), y + off())
 }
 
-/// The square of the distance between two points.
 pub(super) fn distance_squared(a: Point, b: Point) -> u64 {
     let (x, y) = (a.0.abs_diff(b.0), a.1.abs_diff(b.1));
     x * x + y * y

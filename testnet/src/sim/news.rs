@@ -1,5 +1,5 @@
-//! A gateway tells payees what its bank has decided about payments to them, between two sessions on their link,
-//! as the real one does (`settlement-gateway/src/bank/payee_notices.rs`).
+//! Notifies payees of the bank's decisions on their payments. Like the real gateway
+//! (`settlement-gateway/src/bank/payee_notices.rs`), it sends them between sync sessions on a link.
 
 use super::event::Event;
 use super::identity::START;
@@ -13,18 +13,18 @@ use hundi_ledger::id::PublicKey;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
-/// What a payee was told last.
+/// The last notification sent to a payee.
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
     bank: u32,
     payee: PublicKey,
     on: (u32, LinkId),
-    /// How far it has been told once it has heard it.
+    /// The payee's position in its notifications, to be stored once it acknowledges this one.
     cursor: Cursor,
 }
 
 impl World {
-    /// Has a gateway look soon whom it can tell something.
+    /// Schedules a round of payee notifications on a gateway.
     pub(super) fn tell_soon(&mut self, site: u32) {
         if self.scenario.visits {
             self.schedule.after(500, Event::Tells { site });
@@ -42,7 +42,7 @@ impl World {
     fn tell_payee(&mut self, site: u32, bank: u32, peer: &Peer) {
         let (network, now) = (self.network.id(), u64::from(START) + self.now_ms() / 1_000);
         let host = &mut self.hosts[bank as usize];
-        // What is not durable is told to nobody.
+        // Send no notifications while writes are pending.
         let books = host.bank.as_ref().filter(|_| host.pending.is_empty());
         let (Some(books), Some(author)) = (books, peer.author) else { return };
         let Some(payee) = books.payee(&author) else { return };
@@ -73,7 +73,7 @@ impl World {
         for paid in told.unnamed {
             payers.entry(paid.header.header.author.key).or_default().push(paid);
         }
-        // What is due is signed soon.
+        // Skip payers whose next checkpoint is already due.
         payers.retain(|key, _| books.authors().get(key).is_none_or(|it| it.due.is_none()));
         let (past, after) = (books.past(), books.events());
         let again = payers.into_iter().map(|(author, paid)| {
@@ -95,7 +95,7 @@ impl World {
         self.command(site, command, Wish::Tell(Sent { bank, payee: author.key, on, cursor }));
     }
 
-    /// A gateway's node has told a payee something, for the `times`th time on that link.
+    /// Records a sent notification as unacknowledged. `times` counts the notifications on its link.
     pub(super) fn has_told(&mut self, times: u64, sent: Sent) {
         self.hosts[sent.bank as usize].sent.insert(sent.payee, (times, sent));
     }

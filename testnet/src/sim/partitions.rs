@@ -1,6 +1,6 @@
-//! What a cheat can cost at worst: its phone is copied as often as there are places that hear
-//! nothing of each other, and in each of them it promises the whole grant. Then all places meet, the
-//! gateway takes in everything, claims end, and the books say who lost what.
+//! Experiment: the worst-case loss from double spending. The attacker clones its phone into each of
+//! several network partitions, and spends the whole grant in each. Then all payees sync with the
+//! gateway, the claim deadlines pass, and the journal shows who lost how much.
 
 use super::people::LIMIT;
 use super::scenario::{Fixed, Scenario};
@@ -14,23 +14,23 @@ use hundi_ledger::record::checkpoint::Outcome;
 use serde::Serialize;
 use serde_json::json;
 
-/// Minutes that a bank has for taking in everything once all places meet.
+/// Time limit for the bank to decide all payments once the partitions heal.
 const SETTLES_MINUTES: u64 = 30;
 
-/// How a cheat divides its grant in each place.
+/// How the attacker splits its spending grant within each partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Pattern {
     /// One payment of the whole limit.
     Whole,
-    /// Seven payments to seven payees, as large as a payee accepts after so many; the smallest are
-    /// such as a guarantee can pay.
+    /// Seven payments of decreasing size to seven payees. The smallest are small enough for the
+    /// bank's guarantee to cover.
     Divided,
 }
 
 impl Pattern {
-    /// Hundredths of the limit of each payment. After n unsettled ones a payee accepts
-    /// (10 - n) tenths of the limit, and three at least.
+    /// Returns each payment's size, in percent of the limit. After n unsettled payments, a payee
+    /// accepts up to (10 - n) tenths of the limit, but at least three tenths.
     fn hundredths(self) -> &'static [u64] {
         match self {
             Self::Whole => &[100],
@@ -39,42 +39,42 @@ impl Pattern {
     }
 }
 
-/// What was lost, minor units.
+/// Losses from one double-spending attack. Amounts are in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Loss {
-    /// Places that heard nothing of each other.
+    /// Number of network partitions.
     pub places: u32,
-    /// How the cheat paid.
+    /// How the attacker split its payments.
     pub pattern: Pattern,
-    /// The limit of its grant.
+    /// The limit of the attacker's spending grant.
     pub limit: u64,
-    /// The guarantee of its grant.
+    /// The bank's guarantee for that grant.
     pub guarantee: u64,
-    /// What honest payees accepted in all.
+    /// Total amount that honest payees accepted.
     pub accepted: u64,
-    /// What they were paid in the end.
+    /// Total amount that those payees were paid.
     pub paid: u64,
-    /// What of that the bank paid beyond the reserve: its loss, if the cheat has nothing.
+    /// Amount that the bank paid beyond the reserve. The bank loses it unless the attacker repays.
     pub bank_lost: u64,
-    /// What payees accepted and were not paid.
+    /// Amount that payees accepted but were not paid.
     pub payees_lost: u64,
-    /// Payments that the bank had not decided after half an hour in reach of every payee.
+    /// Number of payments still undecided 30 minutes after all payees connected to the bank.
     pub undecided: u64,
 }
 
 impl Loss {
-    /// The most that the bank can lose: the guarantee, and nothing if nobody was cheated.
+    /// Returns the bank's maximum loss: the guarantee, or zero with only one partition.
     pub fn bank_bound(&self) -> u64 {
         if self.places > 1 { self.guarantee } else { 0 }
     }
 
-    /// The most that payees can lose: every place but one accepts up to the limit, in which the
-    /// intervals of the entries are disjoint, and the reserve pays the limit once.
+    /// Returns the payees' maximum loss. Each partition accepts up to the limit, and the reserve
+    /// pays the limit only once.
     pub fn payees_bound(&self) -> u64 {
         u64::from(self.places - 1) * self.limit
     }
 
-    /// Whether the rule held.
+    /// Whether both losses are within their bounds, and the totals add up.
     pub fn is_within_bounds(&self) -> bool {
         self.bank_lost <= self.bank_bound()
             && self.payees_lost <= self.payees_bound()
@@ -83,10 +83,10 @@ impl Loss {
     }
 }
 
-/// Runs one seed.
+/// Runs the experiment with one seed.
 ///
 /// # Errors
-/// When something was violated, or a payee refused what the rules admit.
+/// Fails if an invariant is violated, or a payee refuses a payment that the rules allow.
 pub fn run(seed: u64, places: u32, pattern: Pattern) -> Result<Loss> {
     let mut mesh = Mesh::new(seed, places, pattern)?;
     for (turn, hundredths) in pattern.hundredths().iter().enumerate() {
@@ -101,11 +101,11 @@ pub fn run(seed: u64, places: u32, pattern: Pattern) -> Result<Loss> {
 struct Mesh {
     world: World,
     places: u32,
-    /// Payees of each place.
+    /// Number of payees per partition.
     payees: u32,
-    /// Entries that honest payees accepted, with their sums.
+    /// Entries that honest payees accepted, with their amounts.
     accepted: Vec<(Hash, u64)>,
-    /// How many of them the bank had not decided when claims began to end.
+    /// Number of accepted entries that the bank had not decided before the claim expiry phase.
     undecided: u64,
 }
 
@@ -136,7 +136,7 @@ impl Mesh {
         Ok(mesh)
     }
 
-    /// The cheat's phone at a place.
+    /// Returns the node number of the attacker's phone in partition `place`.
     fn cheat(&self, place: u32) -> u32 {
         self.world.scenario.gateways + place * (1 + self.payees)
     }
@@ -149,7 +149,7 @@ impl Mesh {
         self.world.begin_link([a, b], false, 30, 20_000);
     }
 
-    /// In every place at the same moment the cheat pays the next payee.
+    /// Has the attacker pay the next payee in every partition at the same time.
     fn cheat_pays(&mut self, turn: u32, minor: u64) -> Result<()> {
         for place in 0..self.places {
             self.world.ask(self.payee(place, turn), self.cheat(place), minor);
@@ -173,11 +173,13 @@ impl Mesh {
         Ok(())
     }
 
-    /// The cheat throws its phones away; everybody else meets the gateway.
+    /// Shuts down the attacker's phones, connects every payee to the gateway, and waits for the
+    /// bank's decisions.
     fn all_places_meet(&mut self) -> Result<()> {
         for place in 0..self.places {
             self.world.throw_away(self.cheat(place));
-            // Relays carry little of a proven author: everybody brings their own to the gateway.
+            // Relays carry few entries of a proven double spender, so each payee links directly to
+            // the gateway.
             for payee in 0..self.payees {
                 self.link(0, self.payee(place, payee));
             }

@@ -1,6 +1,5 @@
-//! What honest people do: ask each other for money and pay, refund now and then, and ask their
-//! bank for a new grant before the old one is used up. Whoever pays an adversary or is paid by one
-//! does not know it.
+//! Workload of honest users: they request and make payments, occasionally refund, and request a new
+//! spending grant before the old one runs out. They treat adversaries like any other user.
 
 use super::event::Event;
 use super::news::Sent;
@@ -14,28 +13,28 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::request::PaymentRequest;
 use std::collections::BTreeMap;
 
-/// What a person waits for.
+/// The context of a command that awaits the engine's response.
 #[derive(Clone, Debug)]
 pub(super) enum Wish {
-    /// A request to show to this payer.
+    /// Creating a payment request, to be shown to `payer`.
     Ask { payer: u32 },
-    /// To have paid this request.
+    /// Paying `request`.
     Pay { payee: u32, request: PaymentRequest },
-    /// To have told a payee what it was paid.
+    /// Notifying a payee of payment outcomes.
     Tell(Sent),
-    /// Anything whose answer changes nothing for the person.
+    /// Any command whose response needs no follow-up.
     Else,
 }
 
-/// Minor units that a person can ask for at once.
+/// Maximum amount of an ordinary payment request, in minor units.
 const ASKED_MAX: u64 = 300;
-/// One sale in so many costs all that its payer can pay.
+/// One request in this many is for the payer's whole offline balance.
 const ALL_ONE_IN: u64 = 8;
-/// Minor units of every grant.
+/// The limit of every spending grant, in minor units.
 pub(super) const LIMIT: u64 = 10_000;
 
 impl World {
-    /// Gives a device a command.
+    /// Sends a command to a device, and tracks it until the response arrives.
     pub(super) fn command(&mut self, node: u32, command: Command, wish: Wish) {
         let at = self.node(node);
         at.commands += 1;
@@ -44,7 +43,7 @@ impl World {
         self.input(node, Input::Command { id, command });
     }
 
-    /// A person has a moment.
+    /// Performs a random action for the node's user, and schedules the next one.
     pub(super) fn person_acts(&mut self, node: u32) {
         if self.phase != Phase::Storm || self.stage.is_some() {
             return;
@@ -58,7 +57,8 @@ impl World {
         match (self.people.below(100), self.purse(node)) {
             (0..=5, _) => self.refund_something(node),
             (6..=7, _) => self.command(node, Command::Close(ask::Close), Wish::Else),
-            // As for an order that never reaches the bank.
+            // Return the reserved money to the account, as for an online order that never reaches
+            // the bank.
             (8..=9, Some(amount)) => {
                 self.command(node, Command::Recall(ask::Recall { amount }), Wish::Else);
             }
@@ -69,7 +69,7 @@ impl World {
         }
     }
 
-    /// All that somebody can pay now, if that takes both halves of a limit.
+    /// Returns the node's whole offline balance, if spending it needs more than one grant.
     fn purse(&self, node: u32) -> Option<Amount> {
         let device = &self.nodes[node as usize].device;
         let now = u32::try_from(device.clock.shows(self.now_ms()) / 1000).ok()?;
@@ -94,7 +94,7 @@ impl World {
         }
     }
 
-    /// A payee makes a request, to show it to a payer.
+    /// Has `node` create a payment request for a random amount, to be shown to `payer`.
     pub(super) fn ask_for_money(&mut self, node: u32, payer: u32) {
         let minor = self.people.between(1, ASKED_MAX);
         let all = self.purse(payer).filter(|_| minor.is_multiple_of(ALL_ONE_IN));
@@ -127,7 +127,8 @@ impl World {
         );
     }
 
-    /// Asks the bank for the next grant when little is left of this one, or it ends soon.
+    /// Requests a new spending grant, with 40% probability, if there is none or less than a quarter
+    /// is left.
     fn renew_if_needed(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };
@@ -140,7 +141,7 @@ impl World {
         }
     }
 
-    /// A device has answered.
+    /// Handles a device's response to a command.
     pub(super) fn answered(&mut self, node: u32, id: u64, answer: Answer) {
         let Some(wish) = self.node(node).wishes.remove(&id) else { return };
         match (wish, answer) {
@@ -157,7 +158,7 @@ impl World {
         }
     }
 
-    /// A payer has read a payee's request.
+    /// Has a payer pay the request that it has just scanned.
     pub(super) fn request_shown(&mut self, payer: u32, payee: u32, request: PaymentRequest) {
         let Some(request) = self.kept_by_stage(payer, payee, request) else { return };
         if self.phase != Phase::Storm || !self.node(payer).device.is_up() {
@@ -172,8 +173,8 @@ impl World {
         self.command(payer, command, Wish::Pay { payee, request });
     }
 
-    /// A device went down with what its person waited for. Whoever was paying reads the request
-    /// again when it is back: paying one request twice is paying it once.
+    /// Handles the commands that a crash interrupted. Most payers scan the request again later,
+    /// which is safe because paying a request is idempotent.
     pub(super) fn wishes_lost(&mut self, node: u32, wishes: BTreeMap<u64, Wish>) {
         for wish in wishes.into_values() {
             if let Wish::Pay { payee, request } = wish

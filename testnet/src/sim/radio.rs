@@ -1,5 +1,5 @@
-//! Who can hear whom, and what becomes of what is sent: contacts come and go as people move, a
-//! link delivers in order or dies, gossip is lost, doubled and delayed.
+//! Network model. Links come and go as people move. A link delivers frames in order or fails, while
+//! gossip may be lost, duplicated or delayed.
 
 use super::couriers::BOX;
 use super::event::Event;
@@ -14,45 +14,45 @@ use hundi_engine::{Acceptance, Input, LinkId, LinkKind};
 use hundi_ledger::sync::TAG_ITEM;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Links that a gateway holds at most.
+/// Maximum number of links per gateway.
 const SITE_LINKS_MAX: usize = 24;
-/// Milliseconds of sending that may queue up on a link before it is given up.
+/// Maximum send backlog on a link, in milliseconds. A link that exceeds it is dropped.
 const QUEUE_MS_MAX: u64 = 30_000;
-/// Milliseconds after a contact before the same two connect again.
+/// Minimum time between the starts of two links between the same nodes.
 const AGAIN_MS: u64 = 20_000;
-/// Gossip that a node remembers; then it begins anew.
+/// Capacity of a node's gossip deduplication set, which is cleared when full.
 const HEARD_MAX: usize = 4_096;
 
-/// A link between two nodes; end 0 has opened it.
+/// A link between two nodes. End 0 is the initiator.
 pub(super) struct Link {
     pub(super) ends: [u32; 2],
     handshake_hash: [u8; 32],
     gossip: bool,
-    /// End 0 has reached its own bank over the internet.
+    /// Whether this is an internet link from end 0 to its own bank's gateway.
     is_uplink: bool,
     latency_ms: u64,
     bytes_per_s: u64,
-    /// Whose engine has been told.
+    /// Whether each end's engine has received `LinkUp`.
     up: [bool; 2],
-    /// When each end's last frame has arrived.
+    /// When each end finishes transmitting its queued frames.
     free_ms: [u64; 2],
-    /// When it began.
+    /// When the link was opened.
     pub(super) since_ms: u64,
 }
 
-/// The radio world.
+/// State of the simulated network: node positions, links and partitions.
 pub(super) struct Air {
     pub(super) dice: Dice,
     pub(super) movers: Vec<Mover>,
     pub(super) links: BTreeMap<u64, Link>,
     next: u64,
     cells: BTreeMap<(i64, i64), BTreeSet<u32>>,
-    /// In which cell each node was when it scanned last.
+    /// The grid cell of each node at its last scan.
     cell_of: Vec<Option<(i64, i64)>>,
     met: BTreeMap<(u32, u32), u64>,
-    /// On which side of a partition each node is, while there is one.
+    /// Each node's side of the network partition, while there is one.
     pub(super) sides: Option<Vec<bool>>,
-    /// Nobody scans until then: night, or a jammer.
+    /// No node scans for peers before this time, such as during a night.
     pub(super) silent_until_ms: u64,
     pub(super) jammed: bool,
 }
@@ -89,7 +89,7 @@ impl Air {
         }
     }
 
-    /// Nodes in the cells around one, in the order of their numbers.
+    /// Returns the other nodes in the 3 by 3 grid cells around `node`.
     fn around(&self, node: u32) -> BTreeSet<u32> {
         let Some((x, y)) = self.cell_of[node as usize] else { return BTreeSet::new() };
         let cells = (x - 1..=x + 1).flat_map(|x| (y - 1..=y + 1).map(move |y| (x, y)));
@@ -115,12 +115,12 @@ impl World {
         self.air.movers[node as usize].at(now_ms, radio.villages, radio)
     }
 
-    /// A node's radio listens: links that reach no longer end, others begin.
+    /// Runs a radio scan: drops the links that are out of range, and connects to peers in range.
     pub(super) fn scan(&mut self, node: u32) {
         let wait_ms = 1_000 * u64::from(self.scenario.radio.scan_s);
         match self.phase {
             Phase::Storm => {}
-            // In an experiment people may begin to walk about later.
+            // Keep scheduling scans, because a scripted experiment may enable movement later.
             Phase::Staged => return self.schedule.after(wait_ms, Event::Scan { node }),
             _ => return,
         }
@@ -182,7 +182,7 @@ impl World {
             && self.has_room(b)
     }
 
-    /// Two nodes that hear each other begin a link.
+    /// Opens a Wi-Fi or Bluetooth link with random latency and duration between two nodes in range.
     fn connect(&mut self, a: u32, b: u32) {
         let radio = self.scenario.radio;
         let dice = &mut self.air.dice;
@@ -195,12 +195,12 @@ impl World {
         };
         let link = self.begin_link([a, b], wifi, latency_ms, bytes_per_s);
         if self.is_steady() {
-            return; // It ends when somebody walks away.
+            return; // The link lasts until the nodes move out of range.
         }
         self.schedule.after(lasts_ms, Event::LinkEnds { link });
     }
 
-    /// Begins a link that lasts until somebody ends it.
+    /// Opens a link that lasts until it is dropped, and returns its ID.
     pub(super) fn begin_link(
         &mut self,
         ends: [u32; 2],
@@ -230,13 +230,13 @@ impl World {
         for node in ends {
             self.node(node).links.insert(id);
         }
-        // The one that was called knows first: the answer to its handshake is on the way.
+        // The responder completes the handshake first, while its reply is still in flight.
         self.schedule.after(latency_ms, Event::LinkUp { link: id, end: 1 });
         self.schedule.after(2 * latency_ms, Event::LinkUp { link: id, end: 0 });
         id
     }
 
-    /// Begins a link from a phone to a gateway over the internet.
+    /// Opens an internet link from a phone to a gateway.
     pub(super) fn begin_uplink(&mut self, phone: u32, site: u32, latency_ms: u64) -> u64 {
         let id = self.begin_link([phone, site], false, latency_ms, 250_000);
         let is_own = self.nodes[site as usize].site == Some(phone % u32::from(self.scenario.banks));
@@ -261,7 +261,7 @@ impl World {
         self.scheme_on_link(node, id);
     }
 
-    /// A link is gone, with whatever was on its way.
+    /// Drops a link, losing any frames in flight.
     pub(super) fn drop_link(&mut self, id: u64) {
         let Some(link) = self.air.links.remove(&id) else { return };
         self.note_contact(id, &link);
@@ -273,7 +273,8 @@ impl World {
         }
     }
 
-    /// A node ends a link. Nobody honest gives reason for that.
+    /// Closes a link at a node's request. Closing it for misbehaviour is a violation if both nodes
+    /// are honest.
     pub(super) fn close(&mut self, node: u32, id: u64, reason: CloseReason) {
         let other = self.air.links.get(&id).map(|link| link.other(node));
         if let Some(other) = other
@@ -287,7 +288,7 @@ impl World {
         self.drop_link(id);
     }
 
-    /// Sends on a link, through what its sender schemes.
+    /// Checks an outgoing frame, lets an adversarial sender rewrite it, and transmits the result.
     pub(super) fn send(&mut self, node: u32, id: u64, bytes: Vec<u8>) {
         self.leaves(node, &bytes);
         for bytes in self.scheme_on_sending(node, bytes) {
@@ -295,7 +296,7 @@ impl World {
         }
     }
 
-    /// Puts bytes on a link. They arrive whole and in order, unless the link ends before.
+    /// Queues a frame on a link. Frames arrive intact and in order, unless the link drops first.
     pub(super) fn transmit(&mut self, node: u32, id: u64, bytes: Vec<u8>) {
         let now_ms = self.now_ms();
         self.witness_frame(node, &bytes);
@@ -329,7 +330,7 @@ impl World {
         self.input(node, Input::Message { link: LinkId(id), bytes });
     }
 
-    /// Gossips to every neighbour that takes part, but for the one it came from.
+    /// Gossips an item on every gossip link of `node`, except the link that it came `from`.
     pub(super) fn publish(&mut self, node: u32, bytes: &[u8], from: Option<u64>) {
         self.leaves_as_item(node, bytes);
         self.witness_item(node, bytes);
@@ -362,7 +363,8 @@ impl World {
         if let Some(engine) =
             self.nodes[node as usize].device.engine.as_ref().filter(|it| !it.gossips())
         {
-            // Gossip would bypass a gateway's filter and a village's boundary.
+            // Deliver the item as a direct message, because gossip would bypass gateway filters and
+            // village boundaries.
             if engine.is_foreign(LinkId(id)) {
                 return;
             }
@@ -401,18 +403,18 @@ impl World {
         }
     }
 
-    /// Who is at the other end of a node's link.
+    /// Returns the node at the other end of `link`.
     pub(super) fn peer(&self, node: u32, link: u64) -> Option<u32> {
         self.air.links.get(&link).map(|link| link.other(node))
     }
 
-    /// Ends every link of a node, frames on their way and all.
+    /// Drops all links of a node, losing any frames in flight.
     pub(super) fn cut_links(&mut self, node: u32) {
         let links: Vec<u64> = self.node(node).links.iter().copied().collect();
         links.into_iter().for_each(|link| self.drop_link(link));
     }
 
-    /// Nodes close enough to talk to.
+    /// Returns the nodes within radio range of `node`.
     pub(super) fn near(&mut self, node: u32) -> Vec<u32> {
         let range_cm = i64::from(self.scenario.radio.range_m) * 100;
         let here = self.position(node);

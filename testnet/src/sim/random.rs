@@ -1,48 +1,48 @@
-//! Randomness by purpose. Every part of a run draws from a stream of its own that follows from the
-//! seed, so that switching one part off does not shift the others: that is what makes a failing
-//! run shrinkable.
+//! Seeded PRNG streams. Each part of a run derives its own stream from the seed, so disabling one
+//! part leaves the others unchanged. Shrinking a failing run relies on this.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
 const CONTEXT: &str = "hundi testnet simulator stream v1";
 
-/// What a stream is for. `u32`s number the one whose stream it is.
+/// Identifies a PRNG stream. A `u32` is the number of the node, bank, key or fault kind that owns
+/// the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// The mix itself: how many nodes, which faults, which adversaries.
+    /// The random scenario: its number of nodes, faults and adversaries.
     Mix,
-    /// Where people live and how they move.
+    /// A node's initial position and movement.
     Movement(u32),
-    /// Who meets whom and what gets lost on the way.
+    /// Link properties and message loss.
     Radio,
-    /// How long a disk takes and what it keeps at a crash.
+    /// Disk latency, and which writes survive a crash.
     Disk(u32),
-    /// Who pays whom.
+    /// The payment workload.
     People,
-    /// When a kind of fault strikes, and whom.
+    /// Timing and targets of one kind of fault.
     Fault(u32),
-    /// What an adversary does.
+    /// An adversary's decisions.
     Adversary(u32),
-    /// The entropy that a device or bank is given.
+    /// The entropy passed to a device or bank.
     Entropy(u32),
-    /// Keys, by number.
+    /// Secret keys, by key number.
     Key(u32),
-    /// Who hears whom in an experiment, and who pays whom.
+    /// The topology and workload of a scripted experiment.
     Graph,
-    /// How many phones do not live as the village does.
+    /// The number of phones with each special usage pattern.
     WaysMix,
-    /// What befalls them.
+    /// The behaviour of phones with special usage patterns.
     Ways,
-    /// Who pays cash in at a bank, and when.
+    /// Cash deposits at a bank.
     Cash(u32),
-    /// What a bank's operator has and does.
+    /// The decisions of a bank's operator, and whether it keeps an operations file.
     Operator(u32),
-    /// How many nodes are of the earlier release.
+    /// The share of nodes that run the earlier release.
     Releases,
-    /// Whether a node is.
+    /// Whether one node runs the earlier release.
     Release(u32),
-    /// Whether phones know their villages.
+    /// Whether phones are assigned to villages.
     Villages,
 }
 
@@ -72,41 +72,41 @@ impl Purpose {
     }
 }
 
-/// One stream.
+/// A deterministic stream of pseudorandom numbers.
 #[derive(Clone, Debug)]
 pub(super) struct Dice(ChaCha8Rng);
 
 impl Dice {
-    /// The stream of a purpose under a seed.
+    /// Derives the stream for `purpose` from the run's seed.
     pub(super) fn new(seed: u64, purpose: Purpose) -> Self {
         let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
         hasher.update(&seed.to_le_bytes()).update(&purpose.bytes());
         Self(ChaCha8Rng::from_seed(*hasher.finalize().as_bytes()))
     }
 
-    /// A number below `bound`; 0 where the bound is 0. The bias of a remainder is below one in a
-    /// billion for every bound that is used here.
+    /// Returns a number below `bound`, or 0 if `bound` is 0. The modulo bias is below one in a
+    /// billion for every bound used here.
     pub(super) fn below(&mut self, bound: u64) -> u64 {
         let drawn = self.0.next_u64();
         if bound == 0 { 0 } else { drawn % bound }
     }
 
-    /// A number from `low` to `high`, both included.
+    /// Returns a number in `low..=high`.
     pub(super) fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// True in so many of a hundred draws.
+    /// Returns `true` with a probability of `percent` in 100.
     pub(super) fn percent(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
 
-    /// One of these; none where there are none.
+    /// Returns a random element, or `None` if the slice is empty.
     pub(super) fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
         from.get(self.below(from.len() as u64) as usize).copied()
     }
 
-    /// Fresh bytes.
+    /// Returns 32 random bytes.
     pub(super) fn bytes(&mut self) -> [u8; 32] {
         let mut bytes = [0; 32];
         self.0.fill_bytes(&mut bytes);

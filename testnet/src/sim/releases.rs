@@ -1,6 +1,5 @@
-//! Mixed releases: which nodes speak only the protocol from before alert sync and filtering, and
-//! what the drivers of the others tell their engines. [`compare`] measures what the difference
-//! costs payees.
+//! Mixed software releases: selects the nodes that use the earlier protocol, which lacks alert sync
+//! and gateway filtering, and configures the others. [`compare`] measures the effect on payees.
 
 use super::random::{Dice, Purpose};
 use super::scenario::Scenario;
@@ -12,22 +11,23 @@ use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 
-/// The default budget of a phone on mobile data.
+/// The default daily data budget of a phone on mobile data.
 const BUDGET_BYTES_PER_DAY: u32 = 700_000;
 
-/// The share of a run's nodes that are of the earlier release.
+/// The share of a run's nodes that run the earlier release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Releases {
     pub(crate) earlier_phones_percent: u64,
     pub(crate) earlier_gateways_percent: u64,
-    /// Whether the bank has assigned the other phones to their villages.
+    /// Whether phones on the current release are assigned to villages.
     has_villages: bool,
 }
 
 impl Releases {
     pub(crate) const CURRENT: Self = Self::new(0, 0);
     pub(crate) const EARLIER: Self = Self::new(100, 100);
-    /// A bank upgrades its gateways first.
+    /// Half of the phones on the earlier release, and no gateways, because banks upgrade those
+    /// first.
     pub(crate) const MIXED: Self = Self::new(50, 0);
 
     const fn new(earlier_phones_percent: u64, earlier_gateways_percent: u64) -> Self {
@@ -38,7 +38,8 @@ impl Releases {
         Self { has_villages: true, ..self }
     }
 
-    /// The default mix. Scenarios that were recorded before villages have none.
+    /// Picks a random mix of releases. Scenarios without bank visits get no villages, which keeps
+    /// older recorded runs reproducible.
     pub(super) fn drawn(seed: u64, scenario: &Scenario) -> Self {
         let mixes = [Self::CURRENT, Self::CURRENT, Self::MIXED, Self::new(50, 50)];
         let mix = Dice::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
@@ -46,12 +47,14 @@ impl Releases {
         Self { has_villages, ..mix }
     }
 
-    /// The village that a phone of this release is in. Some have not been online to learn theirs.
+    /// Returns the village of a phone on the current release. One phone in eleven has not been
+    /// online to learn its village.
     pub(super) fn village(self, scenario: &Scenario, phone: u32) -> Option<u32> {
         (self.has_villages && phone % 11 != 10).then_some(phone % scenario.radio.villages)
     }
 
-    /// What a node's driver says after each start. `gateway_of` is none for a phone.
+    /// Returns the control message that configures a node after each start. `gateway_of` is `None`
+    /// for a phone.
     pub(super) fn controls(self, seed: u64, node: u32, gateway_of: Option<BankNumber>) -> Control {
         let percent = match gateway_of {
             Some(_) => self.earlier_gateways_percent,
@@ -72,7 +75,7 @@ impl World {
         self.nodes[node as usize].device.at_start == Control::EarlierRelease
     }
 
-    /// Whether a node is a gateway that sends its peers only what concerns them.
+    /// Whether a node is a gateway that sends each peer only the records relevant to it.
     pub(super) fn filters(&self, node: u32) -> bool {
         matches!(self.nodes[node as usize].device.at_start, Control::Filter { .. })
     }
@@ -83,8 +86,8 @@ impl World {
         self.carry_out(node, actions);
     }
 
-    /// Tells a node who is at the other end of a new link. Gateways list each other, and those of
-    /// this release prove their keys.
+    /// Sets the peer's role on a new link. Gateways list each other as trusted peers, and those on
+    /// the current release also prove their keys.
     pub(super) fn assign_role(&mut self, node: u32, link: u64, other: u32, is_uplink: bool) {
         let sites = [node, other].map(|it| self.nodes[it as usize].site);
         let role = match sites {
@@ -97,7 +100,7 @@ impl World {
         self.control(node, Control::Role { link: LinkId(link), role });
     }
 
-    /// Passes submitted payments on to their payees at other banks, as the gateway's intake does.
+    /// Forwards submitted payments to payees at other banks, as the real gateway's intake does.
     pub(super) fn route_payments(&mut self, site: u32, bank: u32, items: &[Vec<u8>]) {
         let (network, host) = (self.network.id(), &self.hosts[bank as usize]);
         let delivery = |bytes: &Vec<u8>| {
@@ -112,20 +115,21 @@ impl World {
     }
 }
 
-/// Outcomes of the payments that honest payees accepted or were paid. A payee that is online
-/// may first hear of a payment when it is settled, and then never accepts it.
+/// Outcomes of the payments that honest payees accepted or received. An online payee may first see
+/// a payment after it has settled, and so never accept it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PayeeOutcomes {
     pub(crate) payments: u64,
     pub(crate) minor: u64,
-    /// Payments that were not paid in full once all claims had ended.
+    /// Number of payments not paid in full after all claim deadlines.
     pub(crate) lost: u64,
     pub(crate) lost_minor: u64,
-    /// From signing until the payment was durable at its bank, which then decides at once.
+    /// For each payment, the seconds from signing until it was durable at its bank, which then
+    /// decides at once.
     pub(crate) seconds_to_bank: Vec<u64>,
 }
 
-/// Runs a scenario with a fixed mix of releases and adds its payees' outcomes.
+/// Runs a scenario with a fixed mix of releases, and adds the payees' outcomes to `total`.
 pub(crate) fn compare(
     seed: u64,
     scenario: &Scenario,
@@ -137,7 +141,7 @@ pub(crate) fn compare(
     add_outcomes(&world, total).with_context(|| format!("seed {seed} with {releases:?}"))
 }
 
-/// Adds the payees' outcomes of a run that has ended.
+/// Adds the payees' outcomes of a finished run to `total`.
 pub(super) fn add_outcomes(world: &World, total: &mut PayeeOutcomes) -> Result<()> {
     world.still_holds()?;
     for (id, payment) in &world.truth.payments {

@@ -1,6 +1,6 @@
-//! Recording a run and stepping through it. A run is a function of its seed and scenario, so a
-//! recording is these two and the digest after every event: replaying it runs it again, compares
-//! event by event, and shows any node after any of them.
+//! Recording and replay of runs. A run is determined by its seed and scenario, so a recording holds
+//! those two and the trace digest after every event. Replay repeats the run, compares each event,
+//! and can show any node's state after any event.
 
 use super::canary::Bug;
 use super::event::Event;
@@ -23,37 +23,37 @@ struct Heading {
 /// One event of a recording.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Step {
-    /// Its number, from 1.
+    /// The event's number, starting at 1.
     event: u64,
     at_ms: u64,
     what: String,
-    /// The first bytes of the digest after it.
+    /// The first 8 bytes of the trace digest after the event, in hex.
     digest: String,
 }
 
-/// What is done after every event.
+/// Whether events are being recorded or compared with a recording.
 pub(super) enum Watch {
     Record(Vec<Step>),
-    /// Compares with what was recorded, and stops after an event.
+    /// Compares each event with the recording, and stops after event `until`.
     Follow {
         steps: Vec<Step>,
         until: u64,
     },
 }
 
-/// A run that was followed.
+/// The result of replaying a recording.
 pub struct Followed {
-    /// Events that happened.
+    /// Number of events processed.
     pub events: u64,
-    /// The first event that was not as recorded.
+    /// The number of the first event that differed from the recording.
     pub differs: Option<u64>,
-    /// What was violated until then.
+    /// The invariant violation found before the replay stopped, if any.
     pub violation: Option<Violation>,
-    /// The nodes that were asked about.
+    /// The final state of the requested nodes, as JSON.
     pub nodes: Value,
 }
 
-/// Runs a seed and writes down what happened, one JSON object a line.
+/// Runs a seed, and returns its result with a recording in JSON Lines format.
 ///
 /// # Errors
 /// As for [`super::run`].
@@ -71,10 +71,11 @@ pub fn record(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<(Ru
     Ok((finish(world), text))
 }
 
-/// Runs a recording again until after an event, and shows `node` (all nodes if none is named).
+/// Replays a recording up to event `until`, and returns the state of `node`, or of all nodes if it
+/// is `None`.
 ///
 /// # Errors
-/// When the text is no recording.
+/// Fails if `text` is not a valid recording or `node` does not exist.
 pub fn replay(
     text: &str,
     until: Option<u64>,
@@ -101,7 +102,7 @@ pub fn replay(
 }
 
 impl World {
-    /// After an event: it is written down, or compared.
+    /// Records the event that was just processed, or compares it with the recording.
     pub(super) fn watched(&mut self, what: Option<String>) {
         let Some(what) = what else { return };
         let digest = HEXLOWER.encode(&self.trace.digest()[..8]);
@@ -110,7 +111,7 @@ impl World {
         match &mut self.watch {
             Some(Watch::Record(steps)) => steps.push(step),
             Some(Watch::Follow { steps, until }) => {
-                // Events of the setup come before the first one that is watched.
+                // The recording omits setup events, so it does not start at event 1.
                 let first = steps.first().map_or(event, |first| first.event);
                 let held = steps.get((event - first.min(event)) as usize);
                 if held != Some(&step) && event >= first {
@@ -122,14 +123,15 @@ impl World {
         }
     }
 
-    /// What an event is called in a recording, if there is one.
+    /// Returns an event's description for the recording, or `None` if the run is neither recorded
+    /// nor replayed.
     pub(super) fn caption(&self, event: &Event) -> Option<String> {
         self.watch.as_ref()?;
         let text = format!("{event:?}");
         Some(text.chars().take(120).collect())
     }
 
-    /// Everything about one node that a person may want to see.
+    /// Returns a node's state as JSON, for debugging.
     fn show(&self, node: u32) -> Value {
         let at = &self.nodes[node as usize];
         let device = &at.device;

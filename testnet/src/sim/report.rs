@@ -1,58 +1,58 @@
-//! What runs came to: counts, and one JSON object for programs.
+//! Counters that summarise simulation runs.
 
 use serde::Serialize;
 
-/// What happened in one run, or in all of a set.
+/// Totals for one run or a set of runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counters {
-    /// Payments whose payers were told that they are signed.
+    /// Payments that wallets reported as signed.
     pub payments: u64,
-    /// Those of honest payers among them that took several entries.
+    /// Payments by honest payers that were split into several log entries.
     pub in_parts: u64,
-    /// Times that somebody had all of a limit go back to the account.
+    /// Recalls, in which a phone returned its whole offline balance to its account.
     pub recalls: u64,
-    /// Payments of honest payers that honest payees accepted.
+    /// Payments from honest payers that honest payees accepted.
     pub accepted: u64,
     /// Entries settled by a bank.
     pub settled: u64,
-    /// Payments that the payer's own device did not sign.
+    /// Payments that the payer's own device refused to sign.
     pub held_back: u64,
-    /// Sequence numbers signed for several payees at once.
+    /// Double spends, in which an adversary paid several payees with one sequence number.
     pub double_spends: u64,
-    /// Contradictions that a bank has a proof of.
+    /// Double-spend proofs recorded by banks.
     pub proofs: u64,
-    /// Minor units that guarantees paid, provisionally at least.
+    /// Amount paid from bank guarantees, including provisional payments, in minor units.
     pub guaranteed: u64,
-    /// Banks that were started from an old copy of their books.
+    /// Restarts of a bank from a stale backup of its journal.
     pub restored: u64,
-    /// Times that an operator rebuilt a bank's books.
+    /// Journal rebuilds by an operator.
     pub rebuilt: u64,
-    /// Times that a customer paid cash in.
+    /// Cash deposits.
     pub paid_in: u64,
-    /// Faults that struck.
+    /// Faults injected.
     pub faults: u64,
-    /// Devices that went down.
+    /// Device crashes.
     pub crashes: u64,
-    /// Links that began.
+    /// Links opened.
     pub contacts: u64,
-    /// Frames sent, and the bytes in them.
+    /// Frames sent on links.
     pub frames: u64,
-    /// As above.
+    /// Total size of the frames sent, in bytes.
     pub bytes: u64,
-    /// Copies of items gossiped from one node to another, lost ones included, and the bytes in them.
+    /// Gossip messages sent, including lost ones.
     pub gossips: u64,
-    /// As above.
+    /// Total size of the gossip messages sent, in bytes.
     pub gossip_bytes: u64,
-    /// Inputs refused by a bank that had stopped for a fault.
+    /// Inputs rejected by a bank that had halted after detecting a fault.
     pub stopped: u64,
-    /// Minutes until all was settled once faults had stopped.
+    /// Minutes from the end of faults until everything had settled. For a set of runs, the maximum.
     pub calm_minutes: u64,
-    /// Events that happened.
+    /// Simulation events processed.
     pub events: u64,
 }
 
 impl Counters {
-    /// Adds what happened in another run.
+    /// Adds the counters of another run.
     pub fn add(&mut self, other: &Self) {
         self.payments += other.payments;
         self.in_parts += other.in_parts;

@@ -1,8 +1,10 @@
-//! An old copy of a bank's books: how it comes to be in the place of the books, and what the bank's
-//! operator does about it. `docs/operating/rebuild.md` has the procedure: a bank that meets its own later
-//! records stops, and so does one whose file of operations says more than its books. If the newer
-//! books are found, they are put back. Else what the file says is taken over by rebuilding. For
-//! what was signed from the copy in the meantime, the bank is resumed above what it met.
+//! Simulates restoring a bank from a stale journal backup, and the operator's recovery as described
+//! in `docs/operating/rebuild.md`.
+//!
+//! A bank halts if it receives records of its own that are newer than its journal, or if its
+//! operations file is ahead of the journal. The operator puts the newer journal back if it is
+//! found, and otherwise rebuilds from the operations file. The bank then resumes with version
+//! numbers above those that it has seen.
 
 mod operations;
 
@@ -16,20 +18,21 @@ use super::world::World;
 use hundi_engine::Control;
 use hundi_journal::input::Input;
 
-/// Milliseconds until somebody looks into why a bank has stopped: at most, and always where nobody pays cash in.
+/// Maximum delay before an operator attends to a halted bank. Without cash deposits, the delay is
+/// exactly this.
 const OPERATOR_MS: u64 = 300_000;
-/// Records that one visit resumes above: more than a run signs.
+/// Maximum resume attempts per operator visit. It exceeds the number of records that a run signs.
 const RESUMES_MAX: u32 = 100_000;
 
 impl World {
-    /// A copy is made of a bank's books.
+    /// Backs up a bank's journal and the disk of the gateway that hosts it.
     pub(super) fn copy_books(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         let image = self.nodes[bank as usize].device.disk.image();
         host.copy = Some((host.durable(), image));
     }
 
-    /// A bank is started from the copy, and its node from one of its store.
+    /// Crashes a bank, and replaces its journal and its gateway's disk with the backup.
     pub(super) fn restore_books(&mut self, bank: u32) {
         let copy = self.hosts[bank as usize].copy.take();
         let Some((books, image)) = copy.filter(|_| self.is_stormy()) else { return };
@@ -37,13 +40,14 @@ impl World {
         self.truth.contradicting.insert(self.hosts[bank as usize].number);
         self.node(bank).device.replace_disk(image);
         let newer = self.replace_books(bank, books);
-        // Every second time the newer books turn up again: the copy was started by mistake.
+        // In half of the cases the backup was started by mistake, and the newer journal is found
+        // again.
         let found = self.disks[bank as usize].percent(50);
         self.hosts[bank as usize].newer = found.then_some(newer);
         self.counters.restored += 1;
     }
 
-    /// Replaces the books by their last copy, and rebuilds them at once.
+    /// Replaces the journal with its last backup, and rebuilds it immediately.
     pub(super) fn recover_books(&mut self, bank: u32) {
         let Some((books, _)) = self.hosts[bank as usize].copy.clone() else { return };
         self.bank_synced(bank, self.hosts[bank as usize].life);
@@ -58,7 +62,8 @@ impl World {
         let host = &mut self.hosts[bank as usize];
         let replaced = host.replace_books(books);
         let mut books = Books::new(self.network.id(), host.number);
-        // First: the copy itself may have paid what still earlier books had settled.
+        // Set this before replaying, because the copy may itself have paid entries that an earlier
+        // journal settled.
         let former = &self.truth.books[bank as usize];
         books.losses.settled_before = &former.losses.settled_before | &former.settled;
         books.lacking =
@@ -74,7 +79,7 @@ impl World {
         replaced
     }
 
-    /// Somebody is to look into why a bank has stopped.
+    /// Schedules an operator's visit to a halted bank, unless one is pending.
     pub(super) fn call_operator(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         if !std::mem::replace(&mut host.operator_called, true) {
@@ -85,8 +90,8 @@ impl World {
         }
     }
 
-    /// Puts the newer books back if they are there, or rebuilds them if a file says more; else resumes until nothing is met
-    /// any more.
+    /// Recovers a halted bank. Puts the newer journal back if there is one, rebuilds if the
+    /// operations file is ahead, and otherwise resumes until the bank stays running.
     pub(super) fn operator_comes(&mut self, bank: u32) {
         self.hosts[bank as usize].operator_called = false;
         if !self.hosts[bank as usize].is_stopped() {
@@ -132,8 +137,8 @@ impl World {
         }
     }
 
-    /// Rebuilds the books of what the bank's gateways hold and of its file. In a storm, the file's disk is not always there:
-    /// then the bank has to stop again.
+    /// Rebuilds the journal from the gateways' stored items and the operations file. During the
+    /// fault phase the file may be unavailable, and the bank must then halt again.
     fn rebuild_books(&mut self, bank: u32) {
         let durable = self.hosts[bank as usize].crash(usize::MAX);
         self.books_events(bank, &durable);

@@ -1,7 +1,8 @@
-//! What limits by the score save and cost: a town lives for half a year with limits set by hand, and again with scores.
+//! Experiment: compares fixed offline limits with limits based on risk scores, for a population
+//! over six months.
 //!
-//! The bank is the real one, with its renewals and its loss rule, and every payment is signed. People and their phones are made up: see
-//! docs/internals/simulator.md for what that proves.
+//! It uses the real bank, including renewals and the loss rule, and signs every payment. The people
+//! and their phones are synthetic; see `docs/internals/simulator.md` for what the results can show.
 
 use super::random::{Dice, Purpose};
 use crate::town::process::check_interrupted;
@@ -27,43 +28,45 @@ use std::time::Instant;
 
 const START: u64 = 1_767_225_600;
 const HOUR: u64 = 3_600;
-/// Days that the town lives, and those after which every claim has ended.
+/// Days of activity, and the further days until all claim periods have ended.
 const DAYS: (u64, u64) = (180, 12);
-/// Shops to which a cheat promises all that its phone has.
+/// Number of shops at which a double spender spends its whole offline balance.
 const SHOPS: usize = 4;
-/// Minor units of a major one.
+/// Minor currency units per major unit.
 const UNIT: u64 = 100;
 
-/// How limits are set.
+/// The policy for setting offline limits.
 #[derive(Clone, Copy, Debug)]
 pub enum Limits<'c> {
-    /// So many major units for everybody.
+    /// The same fixed limit for everybody, in major units.
     ByHand(u32),
-    /// By the usual tiers.
+    /// A limit from the default tiers, by the customer's score on this scorecard.
     ByScore(&'c Card),
 }
 
-/// What came of one run. All but the first two count honest people only.
+/// Results of one run. All fields but the first two count honest people only.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Outcome {
-    /// People who have promised the same money several times.
+    /// Number of double spenders.
     pub cheats: u64,
-    /// What shops were promised by them and did not get, in major units.
+    /// Amount that shops accepted from double spenders and were not paid, in major units.
     pub lost: u64,
-    /// Hours with the bank.
+    /// Total hours for which people were customers.
     pub hours: u64,
-    /// Those in which a phone could promise nothing.
+    /// Hours in which a phone could not pay offline.
     pub without: u64,
-    /// Payments that somebody wanted to make.
+    /// Number of attempted payments.
     pub wanted: u64,
-    /// Those that the phone could not promise.
+    /// Number of attempted payments that exceeded the phone's offline balance.
     pub refused: u64,
 }
 
-/// Learns a card in one town, and has another one live in five ways. The first town's cases go to a file, if one is named.
+/// Trains a scorecard on one population, then runs a second population under five limit policies.
+/// Writes the training cases to `file`, if given.
 ///
 /// # Errors
-/// When the bank refuses something, nothing can be learned, or a person interrupts.
+/// Fails if the bank rejects an input, the data is insufficient for training, or the user
+/// interrupts.
 pub fn compare(people: u32, seed: u64, file: Option<&Path>) -> Result<Report> {
     let (start, usual) = (Instant::now(), Card::usual());
     let (_, mut history) = live(people, seed, Limits::ByHand(1_500))?;
@@ -105,26 +108,29 @@ pub fn compare(people: u32, seed: u64, file: Option<&Path>) -> Result<Report> {
     Ok(Report { facts, tables: vec![table, judged], elapsed_ms, ..Report::default() })
 }
 
-/// Somebody of the town. What they want follows from their own dice, whatever limits they get.
+/// A simulated customer. Each has its own PRNG, so that its demand does not depend on the limit
+/// policy.
 struct Citizen {
     dice: Dice,
     phone: Person,
     life: AccountHistory,
-    /// Hours between two contacts with the bank, and between two payments, on average.
+    /// Mean hours between contacts with the bank, and between payments.
     every_h: (u64, u64),
-    /// Their usual payment, in major units.
+    /// Typical payment amount, in major units.
     usual: u64,
-    /// When they cheat, if ever.
+    /// When the customer double-spends, if ever.
     strikes: Option<u64>,
     next_contact: u64,
-    /// What the phone knows of its limit, and what it has signed since.
+    /// The spending grants known to the phone. `unsent` holds the entries signed since its last
+    /// contact.
     grants: Vec<Grant>,
     unsent: Vec<Vec<u8>>,
 }
 
 impl Citizen {
-    /// One in twelve cheats. Three of five cheats come to do so, with little to show and soon; the others are like anybody, and half
-    /// of them are disputed before. Of all others one in ten is.
+    /// Creates a random customer. One in twelve double-spends. Of those, 60% join for that purpose
+    /// and act early, with low verification tiers; the rest look ordinary, but half have an earlier
+    /// dispute. One in ten of all other customers has a dispute.
     fn new(mut dice: Dice, phone: Person) -> Self {
         let since = START + dice.below(24 * DAYS.0) * HOUR;
         let (is_cheat, is_quick) = (dice.below(12) == 0, dice.percent(60));
@@ -166,7 +172,8 @@ impl Citizen {
         }
     }
 
-    /// Each half that shops accept, with what is left of it. A phone that has gone on under the newer one has ended the older.
+    /// Returns each usable grant of the offline limit, with its remaining amount. Using the newer
+    /// grant ends the older one.
     fn halves(&self, now: u64) -> Vec<(Serial, u64)> {
         let reached = self.phone.log.last().map_or(Serial::ENROLMENT, |it| it.serial);
         let live =
@@ -176,7 +183,8 @@ impl Citizen {
             .collect()
     }
 
-    /// Promises a sum, in two parts if one half lacks it; nothing if both do.
+    /// Signs a payment, split across both grants if necessary. Returns its parts, or none if the
+    /// balance is too low.
     fn pay(&mut self, shop: Payee, mut minor: u64, now: u64) -> Vec<(Hash, u64)> {
         let halves = self.halves(now);
         if halves.iter().map(|(_, left)| left).sum::<u64>() < minor {
@@ -196,7 +204,7 @@ impl Citizen {
     }
 }
 
-/// The bank.
+/// The real bank, with its keys, entropy source and clock.
 struct Counter {
     bank: Bank,
     keys: Keys,
@@ -209,7 +217,7 @@ impl Counter {
         Ok(self.bank.handle(self.now, self.dice.bytes(), input, &self.keys).map(drop)?)
     }
 
-    /// Nobody lacks money.
+    /// Opens an account with ample funds, and enrols the phone.
     fn enrol(&mut self, phone: &Person) -> Result<()> {
         let (key, sealing, currency) = (phone.author.key, phone.sealing.public(), rupees());
         let customer = CustomerId(std::array::from_fn(|at| key.0[at]));
@@ -224,7 +232,8 @@ impl Counter {
         self.handle(Input::Operate(fund))
     }
 
-    /// A phone hands in what it has signed, goes on to its newer half if the older is begun or old, and gets what is due.
+    /// Syncs a phone with the bank: switches to the newer grant if the older is in use or expires
+    /// soon, submits the signed entries, and renews the limit.
     fn meet(&mut self, who: &mut Citizen, limits: Limits) -> Result<()> {
         if let [.., older, newer] = &who.grants[..] {
             let is_begun = !who.phone.log.spent_total(older.serial).is_zero();
@@ -260,10 +269,11 @@ impl Counter {
     }
 }
 
-/// Has a town live. Returns its cases, too.
+/// Simulates a population under one limit policy. Returns the results and the cases for training a
+/// scorecard.
 ///
 /// # Errors
-/// When the bank refuses something, or a person interrupts.
+/// Fails if the bank rejects an input or the user interrupts.
 pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case>)> {
     let secrets = hundi_people::Bank::new(BANK, [1, 2, 3, 4]);
     let network = network("town", u32::try_from(START)?, 3_600, &[secrets]);
@@ -300,7 +310,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
             if now == who.life.since {
                 bank.enrol(&who.phone)?;
             }
-            // A cheat fills its phone first.
+            // A double spender renews its limit just before the attack.
             if now == who.next_contact || who.strikes == Some(now) {
                 bank.meet(who, limits)?;
                 who.next_contact +=

@@ -1,5 +1,5 @@
-//! What a run is made of. A run is a function of its seed and its scenario; the default mix draws
-//! the scenario from the seed, and a file or the command line may fix parts of it.
+//! Parameters of a simulation run. A run is determined by its seed and scenario. By default the
+//! scenario is generated from the seed, and a file or the command line can override parts of it.
 
 use super::adversary::Kind as Adversary;
 use super::fault::Kind as Fault;
@@ -10,82 +10,85 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// How people live and their radios reach.
+/// Geography and radio parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Radio {
-    /// Villages; the first one is the town with the market and the gateways.
+    /// Number of villages. The first is the town, with the market and the gateways.
     pub villages: u32,
-    /// Metres from a village's middle to its edge.
+    /// Distance from a village's centre to its edge, in metres.
     pub village_m: u32,
-    /// Metres that a radio reaches.
+    /// Radio range, in metres.
     pub range_m: u32,
-    /// Percent of what is gossiped, and of attempts to connect, that is lost.
+    /// Percentage of gossip messages and connection attempts that are lost.
     pub loss_percent: u8,
-    /// Percent of contacts that are like Wi-Fi (fast, held, with gossip) and not like Bluetooth.
+    /// Percentage of links that model Wi-Fi (fast, long-lived, with gossip) instead of Bluetooth.
     pub wifi_percent: u8,
-    /// Seconds between two scans of one radio, on average.
+    /// Mean interval between a node's scans for peers, in seconds.
     pub scan_s: u32,
-    /// Seconds that a contact like Bluetooth lasts at most.
+    /// Maximum duration of a Bluetooth link, in seconds.
     pub contact_s: u32,
-    /// Links that a phone holds at most.
+    /// Maximum number of links per phone.
     pub links_max: u32,
 }
 
-/// Everything that a run follows from, besides its seed.
+/// All parameters of a run, except its seed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// Phones, those of adversaries included.
+    /// Number of phones, including adversaries.
     pub nodes: u32,
-    /// Gateways. They belong to the banks in turn; those of one bank share its database.
+    /// Number of gateways, assigned to banks round-robin. The gateways of one bank share its
+    /// database.
     pub gateways: u32,
-    /// Banks, at most as many as gateways.
+    /// Number of banks, at most the number of gateways.
     pub banks: u16,
-    /// Minutes with people, faults and adversaries, before faults stop and liveness is demanded.
+    /// Duration of the main phase, with payments, faults and adversaries. Liveness is checked
+    /// afterwards.
     pub minutes: u32,
-    /// Payments that a person is asked for in an hour.
+    /// Mean number of payment requests per person and hour.
     pub payments_per_hour: u32,
-    /// Minutes after which payees refuse a grant.
+    /// Lifetime of a spending grant, after which payees refuse it.
     pub expiry_minutes: u32,
-    /// Minutes after that for which the bank honours it.
+    /// Time after a grant expires during which the bank still honours its payments.
     pub claim_minutes: u32,
-    /// As for the engine: phones keep the payments of one in 2ⁿ authors.
+    /// Phones replicate the payments of one in 2ⁿ authors, as in the engine's setting of this name.
     pub scope_bits: u8,
-    /// Where people are and what radios do.
+    /// Geography and radio parameters.
     pub radio: Radio,
-    /// How often each fault strikes.
+    /// Number of occurrences of each kind of fault.
     pub faults: BTreeMap<Fault, u32>,
-    /// One phone for each; the others are honest.
+    /// The adversaries, one phone each. All other phones are honest.
     pub adversaries: Vec<Adversary>,
-    /// Whether liveness is demanded in the end.
+    /// Whether to stop all faults at the end and check liveness.
     pub heals: bool,
-    /// Whether everybody visits its bank after the calm, where whoever was paid must be shown it.
+    /// Whether, after the recovery phase, each phone connects to its bank and must learn its
+    /// payments' outcomes.
     #[serde(default)]
     pub visits: bool,
-    /// How many phones do not live as the village does.
+    /// Numbers of phones with special usage patterns.
     #[serde(default)]
     pub ways: Ways,
 }
 
-/// What of a scenario the command line fixes.
+/// Overrides for parts of a generated scenario.
 #[derive(Clone, Debug, Default)]
 pub struct Fixed {
-    /// Phones.
+    /// Number of phones.
     pub nodes: Option<u32>,
-    /// Gateways.
+    /// Number of gateways.
     pub gateways: Option<u32>,
-    /// Hours.
+    /// Duration of the main phase.
     pub hours: Option<u32>,
-    /// Parts of a scenario, as JSON.
+    /// Any scenario fields, as a JSON object.
     pub parts: Option<Value>,
 }
 
 impl Scenario {
-    /// The scenario of a seed, with what is fixed.
+    /// Generates the scenario for `seed`, and applies the overrides.
     ///
     /// # Errors
-    /// When what is fixed is not a part of a scenario, or breaks a rule of one.
+    /// Fails if the overrides have unknown fields or invalid values.
     pub fn of(seed: u64, fixed: &Fixed) -> Result<Self> {
         let mut dice = Dice::new(seed, Purpose::Mix);
         let nodes = dice.between(12, 20) as u32;
@@ -94,7 +97,8 @@ impl Scenario {
         let drawn = dice.pick(&[30, 45, 60, 90]).unwrap_or(60);
         let minutes = fixed.hours.map_or(drawn, |hours| 60 * hours);
         let mut scenario = Self::drawn(&mut dice, nodes, gateways, minutes);
-        // A recorded line has every part that there was; one without these was recorded before them.
+        // A recorded scenario always has `radio`. Add no random extras to it, so that older
+        // recordings stay reproducible.
         let recorded = fixed.parts.as_ref().is_some_and(|parts| parts.get("radio").is_some());
         if !recorded {
             scenario.enliven(&mut Dice::new(seed, Purpose::WaysMix));
@@ -129,7 +133,8 @@ impl Scenario {
         let banks = if gateways > 1 && dice.percent(50) { 2 } else { 1 };
         let third = u64::from(nodes / 3);
         let count = if dice.percent(25) { 0 } else { dice.between(1, third) };
-        // Of a bank in two hands little is promised: another one beside it shows the rest.
+        // Few invariants hold for a compromised bank, so use one only if a second bank can be
+        // checked.
         let alone = |kind: &Adversary| banks > 1 || *kind != Adversary::TwoFacedBank;
         let kinds: Vec<Adversary> = Adversary::of_the_mix().filter(alone).collect();
         let draw = |_| dice.pick(&kinds);
@@ -158,8 +163,8 @@ impl Scenario {
         }
     }
 
-    /// Adds what draws from a stream of its own, so that a line that was recorded without it goes on
-    /// meaning the same.
+    /// Adds usage patterns, bank visits and further adversaries. They use a separate PRNG stream,
+    /// so that scenarios recorded without them stay reproducible.
     fn enliven(&mut self, dice: &mut Dice) {
         self.ways = Ways::drawn(dice, self.nodes);
         self.visits = true;
@@ -171,7 +176,7 @@ impl Scenario {
         self.ways.cash = dice.between(2, 20) as u32;
     }
 
-    /// This scenario with parts of another one.
+    /// Returns this scenario with the given JSON fields overridden.
     fn with(&self, parts: &Value) -> Result<Self> {
         let mut whole = serde_json::to_value(self).context("a scenario has no JSON")?;
         let (Some(held), Some(given)) = (whole.as_object_mut(), parts.as_object()) else {
@@ -188,7 +193,6 @@ impl Scenario {
         serde_json::from_value(whole).context("not a scenario")
     }
 
-    /// What must hold of a scenario.
     fn check(&self) -> Result<()> {
         ensure!((2..=100_000).contains(&self.nodes), "nodes: 2 to 100000");
         ensure!((1..=256).contains(&self.gateways), "gateways: 1 to 256");

@@ -1,15 +1,15 @@
-//! Virtual time: what is to happen, by the moment and, where moments are equal, by the order in
-//! which it was said. Nothing else decides the order of a run.
+//! Event queue on virtual time. Events run in order of time, and simultaneous events in insertion
+//! order. Nothing else affects the order of a run.
 
 use super::event::Event;
 use std::collections::BTreeMap;
 
-/// What is to happen, and the time now.
+/// The pending events and the current virtual time.
 #[derive(Default)]
 pub(super) struct Schedule {
     now_ms: u64,
     said: u64,
-    /// By moment, and the how manieth that was said.
+    /// Events, keyed by time and insertion number.
     queue: BTreeMap<(u64, u64), Event>,
 }
 
@@ -19,31 +19,31 @@ impl Schedule {
         self.now_ms
     }
 
-    /// Has an event happen after so many milliseconds.
+    /// Schedules an event `wait_ms` from now.
     pub(super) fn after(&mut self, wait_ms: u64, event: Event) {
         self.at(self.now_ms.saturating_add(wait_ms), event);
     }
 
-    /// Has an event happen at a moment, or now if that has passed.
+    /// Schedules an event at `at_ms`, or now if that time has passed.
     pub(super) fn at(&mut self, at_ms: u64, event: Event) {
         self.said += 1;
         self.queue.insert((at_ms.max(self.now_ms), self.said), event);
     }
 
-    /// Lets time pass in which nothing happens: what is to happen does so that much later.
+    /// Advances the clock by `ms`, and postpones all pending events by the same amount.
     pub(super) fn skip(&mut self, ms: u64) {
         self.now_ms += ms;
         let queue = std::mem::take(&mut self.queue);
         self.queue = queue.into_iter().map(|((at, said), it)| ((at + ms, said), it)).collect();
     }
 
-    /// Has nothing of what was said happen.
+    /// Discards all pending events.
     pub(super) fn forget_all(&mut self) {
         self.queue.clear();
     }
 
-    /// The next event no later than `until_ms`, with time moved on to it; none when there is none,
-    /// with time moved on to the end.
+    /// Pops the next event due by `until_ms`, and advances the clock to it. If there is none,
+    /// advances the clock to `until_ms`.
     pub(super) fn next(&mut self, until_ms: u64) -> Option<Event> {
         let due = self.queue.first_entry().filter(|due| due.key().0 <= until_ms);
         let Some(due) = due else {

@@ -1,5 +1,5 @@
-//! The morning of a run: banks with their certificates and money, gateways, people with enrolled
-//! keys and a grant each. Nothing fails yet.
+//! Setup phase of a run, without faults. It creates banks with certificates and funds, their
+//! gateways, and phones with an enrolled key and a spending grant each.
 
 use super::adversary::Mind;
 use super::bank::Host;
@@ -34,13 +34,13 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-/// Milliseconds after which the last of the people has got up.
+/// Period over which the nodes' first radio scans are spread.
 const UP_MS: u64 = 60_000;
-/// A page keeps nothing but what is its own.
+/// Replication scope of a browser wallet, which stores only its own records.
 const PAGE_SCOPE_BITS: u8 = 64;
 
 impl World {
-    /// The world of a seed at its first moment.
+    /// Builds the initial state for a seed and scenario.
     pub(super) fn new(seed: u64, scenario: Scenario, canary: Option<Bug>) -> Result<Self> {
         let releases = Releases::drawn(seed, &scenario);
         Self::with_releases(seed, scenario, canary, releases)
@@ -110,7 +110,8 @@ impl World {
                 config.is_box = node == BOX;
                 config.scope_bits = if config.is_box { 0 } else { PAGE_SCOPE_BITS };
             }
-            // Some drop all they can from memory after every call: nobody can tell.
+            // Some phones evict all authors from memory after every call, which must not change
+            // their behaviour.
             if node.is_multiple_of((scenario.nodes / 8).max(3)) {
                 config.resident_authors = 0;
             }
@@ -163,7 +164,7 @@ impl World {
         Ok(())
     }
 
-    /// Keys that nobody has had before, for the person of a node.
+    /// Returns a fresh identity for the node's user, at that node's bank.
     pub(super) fn next_identity(&mut self, node: u32) -> Identity {
         let number = self.keys;
         self.keys += 1;
@@ -183,12 +184,12 @@ impl World {
         self.truth.books.push(Books::new(self.network.id(), number));
         self.witness.bank(self.seed, number);
         self.start_bank(bank);
-        // What the guarantees of all grants need, or the last to come would get none.
+        // Fund the guarantee pool for all grants, or the last ones issued would get no guarantee.
         let grants = u64::from(self.scenario.nodes / 10).max(100);
         self.operate(bank, OperationKind::Provision, grants * LIMIT)
     }
 
-    /// Moves money at a bank.
+    /// Posts an operation, such as a deposit or withdrawal, at a bank.
     pub(super) fn operate(&mut self, bank: u32, kind: OperationKind, minor: u64) -> Result<()> {
         let mut reference = [0; 16];
         reference.copy_from_slice(&self.people.bytes()[..16]);
@@ -206,7 +207,8 @@ impl World {
         self.enrol(node)
     }
 
-    /// Enrols the key that a phone has now, with a grant, and hands the phone what it needs.
+    /// Enrols the phone's current key, issues a spending grant, and delivers the bank's records to
+    /// the phone.
     pub(super) fn enrol(&mut self, node: u32) -> Result<()> {
         let at = &self.nodes[node as usize];
         let customer = at.customer.context("a person has an account")?;
@@ -219,13 +221,13 @@ impl World {
         if !self.renew_standing(bank, key, true) {
             self.issue(bank, key);
         }
-        // The person waits at the counter until it is done.
+        // Enrolment happens in person, so complete the bank's writes immediately.
         self.bank_synced(bank, self.hosts[bank as usize].life);
         self.hand_records(node);
         Ok(())
     }
 
-    /// What a customer gets at the counter: all certificates, and the own grants.
+    /// Gives a phone the certificates of all banks, and the records about its own key.
     fn hand_records(&mut self, node: u32) {
         let me = self.nodes[node as usize].device.identity.map(|it| it.author());
         let mut items = Vec::new();
@@ -236,7 +238,7 @@ impl World {
         self.command(node, Command::Publish(ask::Publish { items }), Wish::Else);
     }
 
-    /// Everything is durable; life begins.
+    /// Ends the setup phase, and schedules the first events of the main phase.
     fn begin(&mut self) {
         for site in 0..self.scenario.gateways {
             if let Some(bank) = self.node(site).site {

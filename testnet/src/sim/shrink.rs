@@ -1,6 +1,6 @@
-//! Makes a failing run smaller while it still fails: without one kind of fault or one adversary
-//! after the other, with fewer minutes, with fewer phones. Every part draws from a stream of its
-//! own, so that leaving one out does not shift the others.
+//! Shrinks a failing scenario by removing faults and adversaries, and reducing its duration and
+//! phones, for as long as it still fails. Each part has its own PRNG stream, so removing one leaves
+//! the others unchanged.
 
 use super::canary::Bug;
 use super::scenario::Scenario;
@@ -8,10 +8,10 @@ use super::ways::Ways;
 use super::{Run, run};
 use anyhow::Result;
 
-/// Runs that shrinking may take.
+/// Maximum number of runs spent on shrinking.
 const TRIES_MAX: u32 = 60;
 
-/// The smallest failing run that was found, `failing` itself if none.
+/// Returns the smallest run found that violates the same invariant, or `failing` itself.
 ///
 /// # Errors
 /// As for [`run`].
@@ -38,13 +38,13 @@ pub fn shrink(failing: &Run, canary: Option<Bug>) -> Result<Run> {
     }
 }
 
-/// Another failure may have another cause.
+/// Whether both runs violate the same invariant. A different violation may have a different cause.
 fn is_same(tried: &Run, failing: &Run) -> bool {
     let kind = |run: &Run| run.violation.as_ref().map(|violation| violation.invariant);
     kind(tried).is_some() && kind(tried) == kind(failing)
 }
 
-/// Scenarios that are smaller by one step, the largest steps first.
+/// Returns the scenarios that are one step smaller, largest reductions first.
 fn candidates(run: &Run) -> Vec<Scenario> {
     let scenario = &run.scenario;
     let mut found = Vec::new();

@@ -1,6 +1,7 @@
-//! How fast news travels: one payment, and the proof against somebody whose phone and its copy pay
-//! at the same moment at opposite ends. Whole engines on links that stand, or in a village whose
-//! people meet for seconds; no gateway can be reached, so that nothing settles meanwhile.
+//! Experiment: propagation time of a payment, and of the proof of a double spend made
+//! simultaneously at opposite ends of the network. It runs complete engines on static links, or on
+//! brief links between moving people. No gateway is reachable, so nothing settles during the
+//! measurement.
 
 use super::graph::{Graph, Shape};
 use super::random::{Dice, Purpose};
@@ -14,54 +15,55 @@ use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Minutes after which links on which nothing happens are as quiet as they get.
+/// Time for idle links to reach their minimum traffic.
 const QUIET_MINUTES: u64 = 5;
-/// Milliseconds of traffic that are counted as one payment's.
+/// Period after a payment in which traffic is attributed to it.
 const WINDOW_MS: u64 = 60_000;
-/// Milliseconds between two looks at whether everybody holds something.
+/// Polling interval for checking whether all nodes have an item.
 const LOOK_MS: u64 = 5_000;
-/// Milliseconds after which news that has not reached everybody is given up.
+/// Timeout for an item to reach all nodes over static links.
 const GIVEN_UP_MS: u64 = 15 * 60_000;
-/// The same where people have to meet first.
+/// Propagation timeout when links depend on people meeting.
 const GIVEN_UP_MEETING_MS: u64 = 2 * 3_600_000;
-/// Percent of the nodes that are waited for there: somebody may stay at home all day.
+/// Share of nodes that must be reached when links depend on people meeting. Some may stay isolated
+/// all day.
 const MEETING_PERCENT: u64 = 99;
-/// Minor units of every payment.
+/// Amount of every payment, in minor units.
 const MINOR: u64 = 100;
 
-/// What connects people.
+/// The kind of links between phones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Links {
-    /// Like Wi-Fi, held, with gossip of which a part is lost.
+    /// Permanent Wi-Fi links, with lossy gossip.
     Wifi,
-    /// Like Bluetooth, held: slow, in order, no gossip.
+    /// Permanent Bluetooth links: slow, ordered and without gossip.
     Ble,
-    /// Like Bluetooth, for seconds, between people who walk about a village.
+    /// Bluetooth links that last seconds, between people walking around a village.
     Meetings,
 }
 
-/// What is measured.
+/// Parameters of the propagation experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Setting {
-    /// Phones.
+    /// Number of phones.
     pub nodes: u32,
-    /// What connects them.
+    /// The kind of links between phones.
     pub links: Links,
-    /// How the graph of links that stand is made.
+    /// The topology of permanent links.
     pub shape: Shape,
-    /// Percent of gossip, and of attempts to meet, that is lost.
+    /// Percentage of gossip messages and connection attempts that are lost.
     pub loss_percent: u8,
-    /// Payments, one after the other, before the double spend.
+    /// Number of consecutive payments to measure before the double spend.
     pub payments: u32,
 }
 
-/// How one piece of news spread.
+/// Propagation times of one item.
 #[derive(Clone, Debug, Default)]
 pub struct Wave {
-    /// Nodes that are to have it.
+    /// Number of nodes that should receive the item.
     pub nodes: u64,
-    /// Milliseconds until each that was reached had it, in order.
+    /// Milliseconds until each reached node had the item, in ascending order.
     pub after_ms: Vec<u64>,
 }
 
@@ -74,41 +76,43 @@ impl Wave {
         Self { nodes: of.len() as u64, after_ms }
     }
 
-    /// Milliseconds until so many of a hundred nodes had it; none if that never came.
+    /// Returns the milliseconds until `percent` of the nodes had the item, or `None` if that never
+    /// happened.
     pub fn until(&self, percent: u64) -> Option<u64> {
         let rank = (self.nodes * percent).div_ceil(100).max(1) as usize;
         self.after_ms.get(rank - 1).copied()
     }
 }
 
-/// What went over all links.
+/// Total traffic on all links.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Traffic {
-    /// Frames on links and copies of gossip, lost ones included.
+    /// Number of frames and gossip messages, including lost ones.
     pub transmissions: u64,
-    /// The bytes in them.
+    /// Total size of the transmissions.
     pub bytes: u64,
 }
 
-/// What one seed came to.
+/// Results of the propagation experiment for one seed.
 #[derive(Clone, Debug)]
 pub struct Spread {
-    /// Links that the farthest pair has between it; 0 where nobody stands still.
+    /// Hops between the two most distant nodes, or 0 if the links are not permanent.
     pub diameter: u64,
-    /// Every payment.
+    /// Propagation times of each payment.
     pub payments: Vec<Wave>,
-    /// The proof, from the moment of the double spend, among everybody but the cheat's phones.
+    /// Propagation times of the double-spend proof to all honest phones, measured from the double
+    /// spend.
     pub proof: Wave,
-    /// What one minute without any news moves.
+    /// Traffic in one idle minute.
     pub quiet: Traffic,
-    /// What the minutes after all payments moved.
+    /// Traffic in the minute after a payment, summed over all payments.
     pub busy: Traffic,
 }
 
-/// Runs one seed.
+/// Runs the experiment with one seed.
 ///
 /// # Errors
-/// When something was violated, or nobody could pay.
+/// Fails if an invariant is violated or no payment could be made.
 pub fn run(seed: u64, setting: &Setting) -> Result<Spread> {
     let mut world = World::staged(seed, &scenario(seed, setting)?)?;
     world.introduce_everybody();
@@ -136,9 +140,9 @@ struct Experiment {
     world: World,
     graph: Graph,
     dice: Dice,
-    /// The number of the first phone: those of gateways come before.
+    /// Node number of the first phone. Gateways have the lower numbers.
     first: u32,
-    /// The cheat's phone and its copy.
+    /// The double spender's phone and its clone.
     cheats: [u32; 2],
     diameter: u64,
 }
@@ -153,7 +157,7 @@ impl Experiment {
         world.clone_phone(cheats[0], cheats[1])?;
         let mut dice = Dice::new(seed, Purpose::Graph);
         if setting.links == Links::Meetings {
-            world.phase = Phase::Storm; // People walk about, and scan.
+            world.phase = Phase::Storm; // Enables movement and radio scans.
         } else {
             for [a, b] in graph.links() {
                 let (gossip, latency_ms, bytes_per_s) = match setting.links {
@@ -202,7 +206,7 @@ impl Experiment {
         }
     }
 
-    /// Who stands beside somebody, but for the cheat's phones.
+    /// Picks a random honest phone next to `node`.
     fn beside(&mut self, node: u32) -> Option<u32> {
         let near = match self.setting.links {
             Links::Meetings => self.world.near(node),
@@ -216,7 +220,7 @@ impl Experiment {
         self.dice.pick(&near)
     }
 
-    /// Somebody who has not paid yet pays whoever stands beside.
+    /// Has a random honest phone pay a neighbour, and measures propagation and traffic.
     fn one_payment(&mut self) -> Result<(Wave, Traffic)> {
         for _ in 0..100 {
             let payer = self.first + self.dice.below(u64::from(self.setting.nodes)) as u32;
@@ -235,9 +239,10 @@ impl Experiment {
         anyhow::bail!("nobody stands beside anybody")
     }
 
-    /// The cheat's two phones pay at the same moment.
+    /// Has the double spender's two phones pay at the same time, and measures the proof's
+    /// propagation.
     fn double_spend(&mut self) -> Result<Wave> {
-        // In a village the two wait until somebody comes by each of them, at one moment.
+        // With moving people, wait until both phones have a payee in range at the same time.
         let mut payees = self.cheats.map(|phone| self.beside(phone));
         for _ in 0..360 {
             if payees.iter().any(Option::is_none) {
@@ -257,7 +262,8 @@ impl Experiment {
         self.spreads(&barred, &others, from_ms)
     }
 
-    /// Has everybody pay who was asked, so many payments: the moment, and one of the entries.
+    /// Pays the scanned requests, and checks that `count` entries were signed. Returns the time of
+    /// payment and one of the entries.
     fn signed(&mut self, shown: Vec<Shown>, count: usize) -> Result<(u64, Hash)> {
         let known = |world: &World| world.stage.as_ref().map(|it| it.known()).unwrap_or_default();
         let (from_ms, before) = (self.world.now_ms(), known(&self.world));
@@ -268,7 +274,7 @@ impl Experiment {
         Ok((from_ms, *fresh.first().context("a payment")?))
     }
 
-    /// Waits until all of them hold something, or nearly all where people have to meet.
+    /// Runs until enough of the nodes in `by` have an item, or until the timeout.
     fn spreads(
         &mut self,
         held: &dyn Fn(&World) -> Option<Arrivals>,

@@ -1,5 +1,5 @@
-//! What an experiment arranges itself, instead of leaving it to chance: who can hear whom, who pays
-//! whom and at which moment. It watches when each node holds what it asks about.
+//! Support for scripted experiments, which control links and payments themselves instead of using
+//! the random workload. It records when each node receives the items of interest.
 
 use super::people::Wish;
 use super::releases::Releases;
@@ -18,61 +18,62 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Milliseconds that a store is given to make durable what people did at once.
+/// Time allowed for commands to complete and become durable.
 const SETTLES_MS: u64 = 10_000;
 
-/// When each node held something, milliseconds of the run.
+/// When each node first had an item, in milliseconds since the run began.
 pub(super) type Arrivals = BTreeMap<u32, u64>;
 
-/// A request that its payer has read.
+/// A payment request that its payer has scanned.
 pub(super) struct Shown {
     pub(super) payer: u32,
     pub(super) payee: u32,
     request: PaymentRequest,
 }
 
-/// What an experiment has arranged, and what it has seen.
+/// State and observations of a scripted experiment.
 #[derive(Default)]
 pub(super) struct Stage {
-    /// Payers who wait for the experiment's word.
+    /// Payers that pay only when the experiment tells them to.
     cast: BTreeSet<u32>,
     shown: Vec<Shown>,
-    /// Authors whose entries and proofs are of interest.
+    /// Authors whose entries and double-spend proofs are tracked.
     watched: BTreeSet<AuthorId>,
     entries: BTreeMap<Hash, Arrivals>,
     proven: BTreeMap<AuthorId, Arrivals>,
-    /// When each node said of a payment that it is settled.
+    /// When each node reported a payment as settled.
     settled: BTreeMap<Hash, Arrivals>,
-    /// The parcel that a courier was given last, and the one that comes.
+    /// The last parcel of items that a courier received from the village hub. `receiving`
+    /// reassembles the next one.
     pub(super) parcel: Option<Parcel>,
     pub(super) receiving: ParcelReceiver,
 }
 
 impl Stage {
-    /// The entries of interest that somebody holds.
+    /// Returns the IDs of the tracked entries that any node has.
     pub(super) fn known(&self) -> BTreeSet<Hash> {
         self.entries.keys().copied().collect()
     }
 
-    /// When each node held an entry.
+    /// Returns when each node first had `entry`.
     pub(super) fn held(&self, entry: &Hash) -> Arrivals {
         self.entries.get(entry).cloned().unwrap_or_default()
     }
 
-    /// When a node said of a payment that it is settled.
+    /// Returns when `node` reported the payment as settled.
     pub(super) fn settled_at(&self, entry: &Hash, node: u32) -> Option<u64> {
         self.settled.get(entry)?.get(&node).copied()
     }
 
-    /// When each node held a proof against an author.
+    /// Returns when each node first had a double-spend proof against `author`.
     pub(super) fn barred(&self, author: &AuthorId) -> Arrivals {
         self.proven.get(author).cloned().unwrap_or_default()
     }
 }
 
 impl World {
-    /// A world in which an experiment decides what happens: everybody is enrolled, nobody hears
-    /// anybody, and nobody does anything.
+    /// Builds the initial state for a scripted experiment: all phones are enrolled, with no links
+    /// and no random workload.
     pub(super) fn staged(seed: u64, scenario: &Scenario) -> Result<Self> {
         Self::staged_with(seed, scenario, Releases::CURRENT)
     }
@@ -84,12 +85,12 @@ impl World {
         Ok(world)
     }
 
-    /// The phones' numbers.
+    /// Returns the node numbers of all phones.
     pub(super) fn phones(&self) -> std::ops::Range<u32> {
         self.scenario.gateways..self.nodes.len() as u32
     }
 
-    /// Gives everybody the records of everybody: a village that has been in sync for long.
+    /// Gives every phone all bank records, as in a village that has long been in sync.
     pub(super) fn introduce_everybody(&mut self) {
         let records: Vec<Vec<u8>> = self.hosts.iter().flat_map(|host| host.records()).collect();
         for node in self.phones() {
@@ -104,12 +105,12 @@ impl World {
         self.pass(SETTLES_MS);
     }
 
-    /// Lets time pass.
+    /// Runs the simulation for `ms` milliseconds.
     pub(super) fn pass(&mut self, ms: u64) {
         self.run_until(self.now_ms() + ms);
     }
 
-    /// Nothing may have been violated so far.
+    /// Fails if any invariant has been violated so far.
     pub(super) fn still_holds(&self) -> Result<()> {
         ensure!(
             self.violation.is_none(),
@@ -119,7 +120,8 @@ impl World {
         Ok(())
     }
 
-    /// Has a payee ask a payer for money. Both have their word from the experiment only.
+    /// Has `payee` request a payment from `payer`, who does not pay until the experiment calls
+    /// `pay`.
     pub(super) fn ask(&mut self, payee: u32, payer: u32, minor: u64) {
         let author = self.node(payer).device.identity.map(|it| it.author());
         if let Some(stage) = &mut self.stage {
@@ -137,7 +139,7 @@ impl World {
         self.command(payee, command, Wish::Ask { payer });
     }
 
-    /// A payer has read a request: kept, if an experiment decides when it pays.
+    /// Queues a scanned request if its payer is scripted. Otherwise returns it for normal handling.
     pub(super) fn kept_by_stage(
         &mut self,
         payer: u32,
@@ -153,13 +155,13 @@ impl World {
         }
     }
 
-    /// Waits until the requests that were asked for have been read.
+    /// Waits for payers to scan the outstanding requests, and returns those requests.
     pub(super) fn read_requests(&mut self) -> Vec<Shown> {
         self.pass(SETTLES_MS);
         self.stage.as_mut().map(|stage| std::mem::take(&mut stage.shown)).unwrap_or_default()
     }
 
-    /// Has a payer pay what it has read, now.
+    /// Has the payer pay a scanned request now.
     pub(super) fn pay(&mut self, shown: Shown) {
         let Shown { payer, payee, request } = shown;
         let (amount, memo, category, again) = (None, None, 0, false);
@@ -168,7 +170,7 @@ impl World {
         self.command(payer, command, Wish::Pay { payee, request });
     }
 
-    /// Puts a copy of one phone, keys and all, in the place of another one.
+    /// Replaces phone `onto` with a clone of phone `of`, including its keys.
     pub(super) fn clone_phone(&mut self, of: u32, onto: u32) -> Result<()> {
         let original = &self.nodes[of as usize].device;
         let (identity, image) = (original.identity, original.disk.image());
@@ -183,13 +185,13 @@ impl World {
         Ok(())
     }
 
-    /// A phone is thrown away.
+    /// Disconnects a node and shuts it down, without scheduling a restart.
     pub(super) fn throw_away(&mut self, node: u32) {
         self.cut_links(node);
         self.node(node).device.crash(usize::MAX);
     }
 
-    /// A device tells of something that an experiment may want to know.
+    /// Records the arrival times of tracked entries, settlements and double-spend proofs.
     pub(super) fn watched_by_stage(&mut self, node: u32, event: &EngineEvent) {
         let now_ms = self.now_ms();
         let Some(stage) = &mut self.stage else { return };

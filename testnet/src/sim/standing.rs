@@ -1,4 +1,5 @@
-//! Phones with a standing limit: their bank renews it as a gateway does, and never lets them promise more at a time.
+//! Self-renewing (standing) offline limits. The bank renews them as the real gateway does, and a
+//! check ensures that a phone can never spend more than its limit at once.
 
 use super::Invariant;
 use super::identity::START;
@@ -11,12 +12,13 @@ use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Class;
 
-/// A simulated bank's clock is its bank time, which lags after a restore. A gateway's clock does
-/// not, so nothing is renewed meanwhile: live grants would seem to be dated in the future.
+/// Maximum lag of a bank's clock at which renewals continue. A simulated bank's clock lags after a
+/// restore, unlike a real gateway's, and unexpired grants would then appear to be dated in the
+/// future.
 const LAG_MAX_S: u64 = 3_600;
 
 impl World {
-    /// What a bank has set for a phone; none where it grants whatever is asked for.
+    /// Returns the phone's renewal settings, or `None` if it has no self-renewing limit.
     fn standing(&self, bank: u32, key: PublicKey) -> Option<RenewalSettings> {
         let author = AuthorId { bank: self.hosts[bank as usize].number, key };
         let node = *self.truth.owners.get(&author)?;
@@ -32,7 +34,8 @@ impl World {
         u32::try_from(self.hosts[bank as usize].time(self.now_ms())).unwrap_or(u32::MAX)
     }
 
-    /// Issues what is due to a phone with a standing limit; false for one without.
+    /// Issues any grant that is due for a self-renewing limit. Returns `false` if the phone has no
+    /// such limit.
     pub(super) fn renew_standing(&mut self, bank: u32, author: PublicKey, is_here: bool) -> bool {
         let Some(standing) = self.standing(bank, author) else { return false };
         let now = self.bank_now(bank);
@@ -48,7 +51,7 @@ impl World {
         true
     }
 
-    /// Looks at everybody who may wait for money.
+    /// Runs due renewals for all of the bank's phones.
     pub(super) fn renew_all(&mut self, bank: u32) {
         if self.scenario.ways.standing == 0 && self.scenario.ways.village.is_none() {
             return;
@@ -60,12 +63,13 @@ impl World {
         }
     }
 
-    /// By the highest totals in the books, live grants promise at most the limit.
+    /// Checks that the author's usable grants have at most the limit left, by the highest totals in
+    /// the journal.
     fn promises_no_more(&mut self, bank: u32, key: PublicKey) {
         let now = self.bank_now(bank);
         let Some(held) = &self.hosts[bank as usize].bank else { return };
         let Some(author) = held.authors().get(&key) else { return };
-        // Books that were restored may lack the grant under which the log went on.
+        // A restored journal may lack the grant under which the log continued.
         let reached = author.tips.get(&Class::Money).map(|tip| tip.serial);
         let live = author.grants.values().filter(|it| {
             let passed = reached > Some(it.grant.serial);

@@ -1,5 +1,5 @@
-//! The digest of a run: over every event in its order and everything that the parts under test
-//! answered. Two runs of one seed and scenario have the same, on every machine.
+//! The trace digest: a hash of every event and every output of the code under test, in order. It is
+//! identical for the same seed and scenario on every machine.
 
 use super::event::Event;
 use borsh::BorshSerialize;
@@ -7,7 +7,7 @@ use hundi_ledger::codec;
 
 const CONTEXT: &str = "hundi testnet simulator trace v1";
 
-/// The digest so far.
+/// A running hash of a run's events and outputs.
 pub(super) struct Trace {
     hasher: blake3::Hasher,
     events: u64,
@@ -18,25 +18,24 @@ impl Trace {
         Self { hasher: blake3::Hasher::new_derive_key(CONTEXT), events: 0 }
     }
 
-    /// Takes an event in.
+    /// Hashes an event and its time.
     pub(super) fn event(&mut self, now_ms: u64, event: &Event) {
         self.events += 1;
         self.hasher.update(&now_ms.to_le_bytes());
         self.take(event);
     }
 
-    /// Takes in what a part under test answered.
+    /// Hashes an output of the code under test.
     pub(super) fn take<T: BorshSerialize>(&mut self, value: &T) {
         let bytes = codec::encode(value);
         self.hasher.update(&(bytes.len() as u64).to_le_bytes()).update(&bytes);
     }
 
-    /// Events so far.
+    /// Returns the number of events so far.
     pub(super) fn events(&self) -> u64 {
         self.events
     }
 
-    /// The digest so far.
     pub(super) fn digest(&self) -> [u8; 32] {
         *self.hasher.finalize().as_bytes()
     }

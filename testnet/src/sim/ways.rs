@@ -1,7 +1,6 @@
-//! Ways of life besides the village's: phones that reach nothing but a gateway, phones that meet
-//! nobody but whom they trade with, phones that are off for days while others pay them, small
-//! phones that carry little for others, and links that last. All of it draws from a stream of its
-//! own, and where a scenario has none of it nothing is drawn.
+//! Special usage patterns: phones that reach only gateways, link only to trading partners, are off
+//! for days while being paid, or replicate few authors; and long-lived links. They use a separate
+//! PRNG stream, which scenarios without them never advance.
 
 use super::event::Event;
 use super::random::Dice;
@@ -9,70 +8,73 @@ use super::world::{Phase, World};
 use hundi_journal::input::Input;
 use serde::{Deserialize, Serialize};
 
-/// Milliseconds of a day.
 const DAY_MS: u64 = 24 * 3_600_000;
-/// Between two bulletins of a bank at which nothing happens, milliseconds: bank time counts no more.
+/// Interval between a bank's bulletins during idle periods. Bank time would not follow a larger
+/// clock jump.
 const QUIET_MS: u64 = 3 * 3_600_000;
-/// Milliseconds that a day of a long absence takes: what is due once a day happens, no more.
+/// Time simulated per skipped day: just enough for daily tasks to run.
 const SLEPT_DAY_MS: u64 = 2_000;
-/// Milliseconds for which payer and payee stand together at a stall.
+/// Duration of a link between payer and payee at a market stall.
 const STALL_MS: u64 = 20_000;
-/// Milliseconds after which somebody who has asked for money switches the phone off: before anybody
-/// can have paid.
+/// Delay between requesting payments and switching the phone off, too short for any payer to have
+/// paid.
 const LEAVES_MS: u64 = 450;
-/// Requests that somebody leaves behind.
+/// Number of payment requests that a phone sends before it is switched off.
 const REQUESTS_LEFT: u32 = 3;
-/// A small phone keeps the payments of one in 2ⁿ authors.
+/// A small phone replicates the payments of one in 2ⁿ authors.
 const SMALL_SCOPE_BITS: u8 = 2;
 
-/// How many phones live how. They are counted from the last phone on, since adversaries come first.
+/// Numbers of phones with special usage patterns. They are assigned from the last phone backwards,
+/// because the first phones are adversaries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Ways {
-    /// Phones that reach only gateways, whoever is near, as on mobile data.
+    /// Phones that connect only to gateways, as on mobile data.
     pub online: u32,
-    /// Phones that meet nobody but whom they trade with, and seldom a gateway.
+    /// Phones that connect only to trading partners, and rarely to a gateway.
     pub alone: u32,
-    /// Phones that are switched off on the way, with requests that others still pay.
+    /// Phones that are switched off during the run, while others still pay their requests.
     pub away: u32,
-    /// Days until they are on again. The others do nothing meanwhile, and banks little.
+    /// Days until those phones are switched on again. Meanwhile other phones are idle, and banks
+    /// run only periodic tasks.
     pub away_days: u32,
-    /// Phones that keep the payments of one in four authors.
+    /// Phones that replicate the payments of only one in four authors.
     pub small: u32,
-    /// Percent of links that last until somebody leaves or something fails.
+    /// Percentage of links that last until a node moves out of range or a fault occurs.
     pub steady_percent: u8,
-    /// Phones with a standing limit, which they renew by themselves.
+    /// Phones with a self-renewing offline limit.
     pub standing: u32,
-    /// Times in an hour that somebody pays cash in at each bank. Half of the banks then keep a file of operations.
+    /// Cash deposits per hour at each bank. If non-zero, half of the banks keep an operations file.
     pub cash: u32,
-    /// With it the first phone is a box, and all others are pages with a standing limit. Only an experiment says where they are.
+    /// If set, the first phone is a village hub (box), and all others are browser wallets with
+    /// self-renewing limits. Only scripted experiments can link them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub village: Option<Village>,
 }
 
-/// What a bank has set for a village with a box.
+/// The offline allowance that a bank sets for a village with a hub (box).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Village {
-    /// How often a phone pays until the bank has answered.
+    /// Maximum number of payments that a phone makes before it gets the bank's response.
     pub payments: u8,
-    /// For how many days its limit lasts.
+    /// Lifetime of a phone's offline limit, in days.
     pub days: u8,
 }
 
-/// Whom a phone can reach.
+/// The peers to which a phone connects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Way {
-    /// Whoever is near.
+    /// Any peer in radio range.
     Village,
-    /// A gateway at a time, wherever it is.
+    /// One gateway at a time, over the internet.
     Online,
-    /// Whom it trades with, and a gateway now and then.
+    /// Its trading partners, and occasionally a gateway.
     Alone,
 }
 
 impl Ways {
-    /// What the default mix has of them among so many phones: nothing in every third run.
+    /// Picks random usage patterns for `nodes` phones. A third of the runs have none.
     pub(super) fn drawn(dice: &mut Dice, nodes: u32) -> Self {
         let plain = dice.percent(33);
         let most = u64::from(nodes / 4);
@@ -90,7 +92,7 @@ impl Ways {
         Self { online, alone, away, away_days, small, steady_percent, ..Self::default() }
     }
 
-    /// How the phone lives that has so many phones behind it.
+    /// Returns a phone's connectivity. `behind` is its index counted from the last phone.
     pub(super) fn of(&self, behind: u32) -> Way {
         match behind {
             _ if behind < self.online => Way::Online,
@@ -99,25 +101,28 @@ impl Ways {
         }
     }
 
-    /// How many bits of scope it has: every second phone is small, until there are enough.
+    /// Returns a phone's replication scope. Every second phone is small, up to the configured
+    /// number.
     pub(super) fn scope_bits(&self, behind: u32) -> u8 {
         let small = behind % 2 == 1 && behind / 2 < self.small;
         if small { SMALL_SCOPE_BITS } else { 0 }
     }
 
-    /// Whether it has a standing limit: two of three, until there are enough.
+    /// Whether a phone has a self-renewing limit. Two phones in three do, up to the configured
+    /// number.
     pub(super) fn has_standing(&self, behind: u32) -> bool {
         self.village.is_some() || !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
     }
 
-    /// Whether it is switched off on the way: every second phone, until there are enough.
+    /// Whether a phone is switched off during the run. Every second phone is, up to the configured
+    /// number.
     fn leaves(&self, behind: u32) -> bool {
         behind.is_multiple_of(2) && behind / 2 < self.away && self.away_days > 0
     }
 }
 
 impl World {
-    /// Says who leaves, and when everybody sleeps.
+    /// Schedules the phones that switch off, and the idle days that follow.
     pub(super) fn plan_absences(&mut self) {
         let storm_ms = u64::from(self.scenario.minutes) * 60_000;
         let ways = self.scenario.ways;
@@ -133,7 +138,7 @@ impl World {
         }
     }
 
-    /// Somebody asks others for money and switches the phone off before they have paid.
+    /// Has a node request payments from random phones, then switches it off before they pay.
     pub(super) fn leaves_home(&mut self, node: u32) {
         let up = self.node(node).device.is_up() && !self.node(node).device.has_failed();
         if !self.is_stormy() || !up {
@@ -155,7 +160,7 @@ impl World {
         }
     }
 
-    /// A day passes on which nobody does anything; after the last one everybody is back.
+    /// Skips one idle day. After the last one, restarts the phones that were switched off.
     pub(super) fn sleeps(&mut self, days: u32) {
         if !self.is_stormy() {
             return;
@@ -174,8 +179,8 @@ impl World {
         self.schedule.after(SLEPT_DAY_MS, Event::Sleeps { days: days - 1 });
     }
 
-    /// Lets time pass in which nobody does anything and banks say what time it is: by their own time nothing ends
-    /// otherwise.
+    /// Skips `ms` milliseconds without events, except that banks sign bulletins. Without those,
+    /// bank time would not advance and nothing would expire.
     pub(super) fn pass_quietly(&mut self, ms: u64) {
         let until_ms = self.now_ms() + ms;
         while self.now_ms() < until_ms {
@@ -186,7 +191,6 @@ impl World {
         }
     }
 
-    /// Who was away is there again.
     fn everybody_is_back(&mut self) {
         for node in self.phones() {
             if std::mem::take(&mut self.node(node).away) {
@@ -195,7 +199,8 @@ impl World {
         }
     }
 
-    /// Somebody who does not live in the village looks for a gateway.
+    /// Tries to link a phone that does not use the radio mesh to a random gateway, and schedules
+    /// the next attempt.
     pub(super) fn goes_online(&mut self, node: u32, way: Way) {
         if self.phase != Phase::Storm {
             return;
@@ -224,13 +229,14 @@ impl World {
         }
     }
 
-    /// Whether a link that begins lasts.
+    /// Decides at random whether a new link is long-lived.
     pub(super) fn is_steady(&mut self) -> bool {
         let percent = u64::from(self.scenario.ways.steady_percent);
         percent > 0 && self.ways.percent(percent)
     }
 
-    /// Whom somebody can ask for money who does not live in the village.
+    /// Picks a payer for a phone that does not use the radio mesh, and links the two if the phone
+    /// trades in person.
     pub(super) fn asked_from_afar(&mut self, node: u32, way: Way) -> Option<u32> {
         let others = self.phones().filter(|other| *other != node);
         let (alike, all): (Vec<u32>, Vec<u32>) =
@@ -243,7 +249,7 @@ impl World {
         Some(payer)
     }
 
-    /// Two who trade stand together for a while.
+    /// Links a payer and a payee for the duration of one sale.
     fn meet_at_stall(&mut self, payee: u32, payer: u32) {
         if self.may_meet(payee, payer) {
             let link = self.begin_link([payer, payee], false, 30, 20_000);

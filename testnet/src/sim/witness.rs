@@ -1,7 +1,8 @@
-//! The witness of a run: writes down, while it happens, what the independent auditor is to judge
-//! at its end. The auditor reads bytes and numbers only ([`Facts`]); nothing here decides what is
-//! right. This file has what devices do and the verdict, `bank` what banks make durable and answer,
-//! `moment` what all nodes hold at one moment.
+//! Records the trace ([`Facts`]) that the independent auditor checks at the end of a run. The trace
+//! holds only bytes and numbers, and this module makes no checks of its own.
+//!
+//! This file records device activity and runs the audit. `bank` records durable journal events and
+//! responses, and `moment` takes snapshots of all nodes.
 
 mod bank;
 mod moment;
@@ -20,29 +21,29 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sync::TAG_ITEM;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Frames besides [`TAG_ITEM`] that carry items, by the protocol's tags.
+/// Tags of the frames other than [`TAG_ITEM`] that carry items.
 const TAG_OFFER: u8 = 16;
 const TAG_REPLY: u8 = 17;
-/// The choice of a reply that carries a receipt.
+/// Variant tag of a reply that carries a receipt.
 const REPLY_RECEIPT: u8 = 0;
 
-/// Items that show what somebody signed, by the protocol's tags.
+/// Tags of the items that are evidence of what a device signed.
 const ITEM_PROOF: u8 = 6;
 const ITEM_ENTRY: u8 = 7;
 const ITEM_RECEIPT: u8 = 8;
 
-/// An own item in something that a device gave to its disk.
+/// A self-signed entry or receipt that a device wrote to its disk.
 #[derive(Clone, Debug)]
 pub(super) struct OwnWrite {
-    /// The persist.
+    /// Number of the write batch.
     pub(super) number: u64,
-    /// The id of the entry or receipt.
+    /// ID of the entry or receipt.
     id: Hash,
     bytes: Vec<u8>,
 }
 
 impl OwnWrite {
-    /// What of a persist a device has signed itself.
+    /// Extracts the items signed by `me` from a write batch.
     pub(super) fn of(number: u64, writes: &[Write], me: Option<AuthorId>) -> Vec<Self> {
         let own = writes.iter().filter_map(|write| match write {
             Write::Item { key: Key::Entry(by, id) | Key::Receipt(by, id), bytes } => {
@@ -54,17 +55,17 @@ impl OwnWrite {
     }
 }
 
-/// What has been written down so far.
+/// Builds the audit trace during a run.
 #[derive(Default)]
 pub(super) struct Witness {
     facts: Facts,
-    /// The last place in the order of events.
+    /// Logical clock that orders the recorded events.
     step: u64,
-    /// By node, in order: persists that are not known to be durable, and the signings in them.
+    /// For each node, the pending write batches in order, with the index of each signing in them.
     pending: BTreeMap<u32, VecDeque<(u64, usize)>>,
-    /// Places of signings by item.
+    /// Index into `facts.signings` of each item.
     signings: BTreeMap<ItemNumber, usize>,
-    /// Own items by id.
+    /// Self-signed items, by ID.
     own: BTreeMap<Hash, ItemNumber>,
     aired: BTreeSet<ItemNumber>,
     departed: BTreeSet<ItemNumber>,
@@ -82,11 +83,11 @@ impl Witness {
         self.step
     }
 
-    /// An honest device has given items that it signed to its disk.
+    /// Records the self-signed items that an honest device wrote to its disk.
     fn signed(&mut self, node: u32, writes: Vec<OwnWrite>) {
         for OwnWrite { number, id, bytes } in writes {
             let item = self.facts.items.note(&bytes);
-            // What was on the air before comes from elsewhere: a copy of this device has signed it.
+            // An item that was transmitted before this device wrote it was signed by a clone.
             if self.aired.contains(&item) && !self.signings.contains_key(&item) {
                 continue;
             }
@@ -101,7 +102,7 @@ impl Witness {
         }
     }
 
-    /// Everything that a device gave to its disk up to this persist is durable.
+    /// Records that the node's write batches up to `number` are durable.
     fn durable(&mut self, node: u32, number: u64) {
         let Some(pending) = self.pending.get_mut(&node) else { return };
         let count = pending.iter().take_while(|(at, _)| *at <= number).count();
@@ -115,17 +116,17 @@ impl Witness {
         }
     }
 
-    /// A device goes down: what it gave to its disk up to this persist is there, the rest is gone.
+    /// Records a crash in which write batches up to `number` survive and later ones are lost.
     fn crashed(&mut self, node: u32, number: u64) {
         self.durable(node, number);
         self.pending.remove(&node);
     }
 
-    /// An item is on the air; `own` says that its honest author sends it.
+    /// Records a transmitted item. `own` is set if the sender is its honest author.
     fn aired(&mut self, item: &[u8], own: bool) {
         let number = self.facts.items.note(item);
         let first = self.aired.insert(number);
-        // Others sign with a copied key, too, and its owner may pass that on.
+        // If the key was cloned, its owner may be relaying an item that the clone signed.
         if own && (first || self.signings.contains_key(&number)) {
             self.left(number);
         }
@@ -138,14 +139,15 @@ impl Witness {
         }
     }
 
-    /// A person is told that an own entry is signed.
+    /// Records that a wallet reported its entry as signed, which counts as releasing it.
     pub(super) fn told_signed(&mut self, id: &Hash) {
         if let Some(item) = self.own.get(id) {
             self.left(*item);
         }
     }
 
-    /// A person is told that a payment is accepted. Returns whether that is new.
+    /// Records that a wallet reported a payment as accepted. Returns `false` if it had already done
+    /// so.
     pub(super) fn told_accepted(
         &mut self,
         payee: AuthorId,
@@ -161,7 +163,7 @@ impl Witness {
         is_new
     }
 
-    /// A device has met an entry of its own key that it did not know.
+    /// Records that a device stopped signing after it received an unknown entry with its own key.
     pub(super) fn stopped(&mut self, by: AuthorId) {
         let step = self.next();
         self.facts.stops.push(Stop { author: author(by), step });
@@ -169,7 +171,7 @@ impl Witness {
 }
 
 impl World {
-    /// A device may have signed something, and something of it may be durable.
+    /// Records an honest device's new self-signed items, and which of them have become durable.
     pub(super) fn witness_disk(&mut self, node: u32) {
         let at = &mut self.nodes[node as usize];
         let written = std::mem::take(&mut at.device.written);
@@ -179,14 +181,14 @@ impl World {
         }
     }
 
-    /// A device goes down; so many of the batches on their way have reached its disk.
+    /// Records a device crash in which `kept` pending write batches survive.
     pub(super) fn witness_crash(&mut self, node: u32, kept: usize) {
         self.witness_disk(node);
         let durable = self.nodes[node as usize].device.durable();
         self.witness.crashed(node, durable + kept as u64);
     }
 
-    /// A frame leaves a node.
+    /// Records the item in an outgoing frame, if it carries one.
     pub(super) fn witness_frame(&mut self, node: u32, frame: &[u8]) {
         match frame {
             [TAG_ITEM, item @ ..] | [TAG_REPLY, REPLY_RECEIPT, _, _, item @ ..] => {
@@ -201,7 +203,7 @@ impl World {
         }
     }
 
-    /// An item leaves a node. Banks' records are noted where they are signed.
+    /// Records an outgoing entry, proof or receipt. Bank records are recorded when they are signed.
     pub(super) fn witness_item(&mut self, node: u32, item: &[u8]) {
         let at = &self.nodes[node as usize];
         let me = at.device.identity.filter(|_| at.is_honest());
@@ -210,7 +212,8 @@ impl World {
             me.is_some_and(|me| item.get(before..).is_some_and(|rest| rest.starts_with(&me)))
         };
         match item.first() {
-            // The author stands behind tag, version and kind; a signer behind tag and version.
+            // An entry's author follows the tag, version and kind. A receipt's signer follows the
+            // tag and version.
             Some(&ITEM_ENTRY) => self.witness.aired(item, by_me(3)),
             Some(&ITEM_PROOF) => self.witness.aired(item, false),
             Some(&ITEM_RECEIPT) => self.witness.aired(item, by_me(2)),
@@ -218,7 +221,7 @@ impl World {
         }
     }
 
-    /// Hands over what was written down.
+    /// Completes the audit trace and returns it.
     pub(super) fn facts(&mut self) -> Facts {
         self.witness_books();
         let mut facts = std::mem::take(&mut self.witness.facts);
@@ -229,7 +232,7 @@ impl World {
         facts
     }
 
-    /// Has the auditor judge the run, if nobody has found fault with it yet.
+    /// Runs the independent auditor on the trace, unless the run has already failed or stopped.
     pub(super) fn audit(&mut self, facts: &Facts) {
         if self.violation.is_some() || self.stopped {
             return;
@@ -249,12 +252,12 @@ impl World {
     }
 }
 
-/// What the auditor calls an author.
+/// Converts an author ID to the auditor's type.
 fn author(id: AuthorId) -> Author {
     Author { bank: id.bank.0, key: id.key.0 }
 }
 
-/// What the simulator calls an invariant of the auditor.
+/// Converts the auditor's invariant to the simulator's.
 fn invariant(of: Audited) -> Invariant {
     match of {
         Audited::Convergence => Invariant::Convergence,

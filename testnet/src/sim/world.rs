@@ -1,5 +1,4 @@
-//! The world of one run: nodes, banks, radio and people, and the loop that lets one event after the
-//! other happen. What a device wants carried out is carried out here.
+//! The complete state of a simulation run, its event loop, and the execution of device actions.
 
 use super::adversary::{Kind, Mind};
 use super::bank::Host;
@@ -26,61 +25,62 @@ use hundi_journal::account::CustomerId;
 use hundi_ledger::record::network::Network;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a run is in the middle of.
+/// The current phase of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// Nothing is judged and nothing fails yet.
+    /// Initial setup, without faults.
     Setup,
-    /// People, faults and adversaries.
+    /// The fault phase: random payments, with faults and adversaries.
     Storm,
-    /// An experiment says who meets whom and who pays whom; nothing fails by itself.
+    /// A scripted experiment controls links and payments. No random faults occur.
     Staged,
-    /// Nothing fails any more, nobody schemes, everybody can be reached.
+    /// The recovery phase: faults and adversaries have stopped, and all honest nodes are connected.
     Calm,
 }
 
-/// One node of the mesh: a phone with a person, or a gateway.
+/// A node of the mesh: a user's phone or a gateway.
 pub(super) struct Node {
     pub(super) device: Device,
-    /// Which bank it is a gateway of.
+    /// The index of the node's bank if it is a gateway, or `None` for a phone.
     pub(super) site: Option<u32>,
-    /// The person's account; none for a gateway.
+    /// The user's bank account, or `None` for a gateway.
     pub(super) customer: Option<CustomerId>,
-    /// Links that are up or coming up.
+    /// IDs of the links that are established or in their handshake.
     pub(super) links: BTreeSet<u64>,
-    /// What its person waits for, by command.
+    /// Commands that await a response, by ID.
     pub(super) wishes: BTreeMap<u64, Wish>,
     pub(super) commands: u64,
-    /// Gossip that has been here, and gossip that waits for the engine's verdict.
+    /// Hashes of received gossip, for deduplication. `waiting` holds gossip that the engine has yet
+    /// to validate.
     pub(super) heard: BTreeSet<[u8; 32]>,
     pub(super) waiting: BTreeMap<u64, (u64, Vec<u8>)>,
-    /// When it will be woken.
+    /// When the engine's timer fires next.
     pub(super) wake_ms: Option<u64>,
-    /// Crashes after so many more actions.
+    /// If set, the node crashes after this many more actions.
     pub(super) fuse: Option<u32>,
-    /// What its bank is still to be given.
+    /// Items that a gateway has buffered for submission to its bank.
     pub(super) gathered: Vec<Vec<u8>>,
-    /// Crashes as soon as something is on its way to the disk.
+    /// Whether to crash during the next disk write.
     pub(super) crash_unsynced: bool,
-    /// What kind of adversary it is; none for the honest.
+    /// The adversary kind, or `None` for an honest node.
     pub(super) scheme: Option<Kind>,
-    /// What an adversary has in mind; out while it thinks.
+    /// The adversary's state. It is taken out while one of its hooks runs.
     pub(super) mind: Option<Mind>,
-    /// Whom it can reach.
+    /// The peers to which the node connects.
     pub(super) way: Way,
-    /// It is switched off for long.
+    /// Whether the node is switched off and must not restart automatically.
     pub(super) away: bool,
-    /// Numbers of the keys it has had: a phone that lost its keys enrols new ones.
+    /// All identities that the node has had, oldest first. A lost phone is replaced with new keys.
     pub(super) identities: Vec<Identity>,
 }
 
 impl Node {
-    /// Whether it does what it should.
     pub(super) fn is_honest(&self) -> bool {
         self.scheme.is_none()
     }
 }
 
+/// The complete state of one simulation run.
 pub(super) struct World {
     pub(super) seed: u64,
     pub(super) scenario: Scenario,
@@ -93,7 +93,7 @@ pub(super) struct World {
     pub(super) air: Air,
     pub(super) people: Dice,
     pub(super) ways: Dice,
-    /// Milliseconds that everybody has slept.
+    /// Total idle time skipped, which does not count towards the scenario's duration.
     pub(super) slept_ms: u64,
     pub(super) disks: Vec<Dice>,
     pub(super) faults: BTreeMap<u8, Dice>,
@@ -102,15 +102,16 @@ pub(super) struct World {
     pub(super) coverage: Coverage,
     pub(super) counters: Counters,
     pub(super) violation: Option<Violation>,
-    /// The next number for a key.
+    /// The next unused key number.
     pub(super) keys: u32,
     pub(super) canary: Option<Bug>,
     pub(super) verifier: SharedVerifier,
-    /// What the auditor is to judge.
+    /// Collects the trace for the independent auditor.
     pub(super) witness: Witness,
-    /// What an experiment has arranged and watches, in a run that is one.
+    /// State of the scripted experiment, if this run is one.
     pub(super) stage: Option<Stage>,
-    /// Who follows the run, the first event that was not as it should be, and whether to stop.
+    /// The recording or replay in progress. `differs` is the first event that deviated from the
+    /// recording, and `stopped` ends a replay early.
     pub(super) watch: Option<Watch>,
     pub(super) differs: Option<u64>,
     pub(super) stopped: bool,
@@ -121,7 +122,7 @@ impl World {
         self.schedule.now_ms()
     }
 
-    /// Lets everything happen that is due by `until_ms`, or until something is violated.
+    /// Processes all events due by `until_ms`. Stops early if an invariant is violated.
     pub(super) fn run_until(&mut self, until_ms: u64) {
         while self.violation.is_none() && !self.stopped {
             let Some(event) = self.schedule.next(until_ms) else { return };
@@ -163,7 +164,7 @@ impl World {
         }
     }
 
-    /// Notes what must not be. The first one ends the run.
+    /// Reports an invariant violation. The first one ends the run.
     pub(super) fn violated(&mut self, invariant: Invariant, what: String) {
         let at_ms = self.now_ms();
         self.violation.get_or_insert(Violation { invariant, what, at_ms });
@@ -173,7 +174,7 @@ impl World {
         &mut self.nodes[node as usize]
     }
 
-    /// Hands an input to a device and carries out what follows.
+    /// Passes an input to a device, and executes the resulting actions.
     pub(super) fn input(&mut self, node: u32, input: Input) {
         let now_ms = self.now_ms();
         let actions = self.nodes[node as usize].device.handle(now_ms, input, &mut self.trace);
@@ -202,7 +203,7 @@ impl World {
         if device.life != life || !device.is_up() || device.has_failed() {
             return;
         }
-        // The writer takes what has queued up, as a whole or one at a time.
+        // The disk writer completes one to four queued batches at a time.
         let count = self.disks[node as usize].between(1, 4) as usize;
         let actions = device.synced(now_ms, count, &mut self.trace);
         if device.disk.unsynced() > 0 {
@@ -211,7 +212,7 @@ impl World {
         self.carry_out(node, actions);
     }
 
-    /// Has the disk finish its oldest batch after a while.
+    /// Schedules the completion of the oldest pending write, after a random disk latency.
     fn sync_later(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let life = device.life;
@@ -224,7 +225,8 @@ impl World {
         self.schedule.after(wait_ms, Event::Synced { node, life });
     }
 
-    /// Carries out what a device wants, in order, until its fuse burns down.
+    /// Executes a device's actions in order. Stops if the device crashes, as it does when its crash
+    /// countdown reaches zero.
     pub(super) fn carry_out(&mut self, node: u32, actions: Vec<Action>) {
         self.witness_disk(node);
         if let Some(breach) = self.node(node).device.breach.take() {
@@ -281,7 +283,7 @@ impl World {
         self.told(node, &event);
     }
 
-    /// The power of a node goes, in the middle of whatever it does.
+    /// Crashes a node, keeping a random prefix of its pending writes, and schedules its restart.
     pub(super) fn crash(&mut self, node: u32) {
         if !self.node(node).device.is_up() {
             return;
@@ -314,8 +316,8 @@ impl World {
         self.schedule.after(wait_ms, Event::Restart { node });
     }
 
-    /// The store takes no writes: the device stands still, and its person starts it again when
-    /// there is room.
+    /// Handles a storage failure: reports it to the engine, then crashes the device, which restarts
+    /// later.
     fn store_failed(&mut self, node: u32) {
         let now_ms = self.now_ms();
         let actions = self.nodes[node as usize].device.persist_failed(now_ms, &mut self.trace);
@@ -323,7 +325,7 @@ impl World {
         self.crash(node);
     }
 
-    /// A device that is down starts, and its gateway's bank with it.
+    /// Restarts a crashed device, and its bank if the node hosts one.
     pub(super) fn restart(&mut self, node: u32) {
         if self.node(node).device.is_up() || self.node(node).away {
             return;
@@ -351,7 +353,7 @@ impl World {
         }
     }
 
-    /// The bank whose database stands at a node: that of the first of its gateways.
+    /// Returns the bank whose database runs on `node`. Each bank's first gateway hosts it.
     pub(super) fn hosted_by(&self, node: u32) -> Option<u32> {
         (node < u32::from(self.scenario.banks)).then_some(node)
     }

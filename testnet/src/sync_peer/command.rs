@@ -1,5 +1,5 @@
-//! The lines that come in: words and lowercase hexadecimal, with one space between. One command has
-//! one spelling, as in the records.
+//! Parses `sync-peer` commands: words and lowercase hexadecimal, separated by single spaces. Each
+//! command has exactly one valid spelling.
 
 use data_encoding::HEXLOWER;
 use hundi_ledger::codec::{self, DecodeError};
@@ -8,89 +8,89 @@ use hundi_ledger::replica::range::Range;
 use hundi_ledger::trust::VerifyError;
 use thiserror::Error;
 
-/// Bytes of an author.
+/// Size of an encoded author ID, in bytes.
 const AUTHOR_BYTES: usize = 34;
 
-/// What a line asks for.
+/// A parsed input line.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
-    /// The bytes of the definition.
+    /// The encoded network definition.
     Network(Vec<u8>),
     Own(AuthorId),
     Scope(Range),
-    /// The bytes of an item.
+    /// An encoded item to apply.
     Item(Vec<u8>),
     Open(Opening),
-    /// A message of the other side.
+    /// A sync message from the remote peer.
     Message(Vec<u8>),
     Digest,
     Items,
     Quit,
 }
 
-/// How a session is opened.
+/// Parameters of the `open` command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Opening {
     pub(super) initiator: bool,
     pub(super) handshake_hash: [u8; 32],
-    /// Reconcile even if the values are equal.
+    /// Whether to reconcile even if both sides' fingerprints match.
     pub(super) force: bool,
-    /// The initiator knows that the cores differ.
+    /// Whether the initiator already knows that the two sides' records differ.
     pub(super) differs: bool,
 }
 
-/// Why a line is not carried out. Nothing has changed; say it another way, or something else first.
+/// The reason why an input line was rejected. A rejected line changes no state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(super) enum LineError {
-    /// Longer than any command.
+    /// The line exceeds the length limit.
     #[error("a line has at most {} bytes", super::LINE_BYTES_MAX)]
     TooLong,
-    /// Not UTF-8.
+    /// The line is not valid UTF-8.
     #[error("the line is not UTF-8")]
     NotText,
-    /// No command, or not with the fields that it has.
+    /// The command is unknown, or has the wrong fields.
     #[error("no such command, or not these fields")]
     Unknown,
-    /// A field that is to be bytes.
+    /// A byte field is not lowercase hexadecimal.
     #[error("bytes are pairs of lowercase hexadecimal digits")]
     Hex,
-    /// A field that is to be an author.
+    /// The field is not a valid author ID.
     #[error("an author is 34 bytes: bank, key")]
     Author,
-    /// Fields that are to be a range.
+    /// The fields are not a valid scope range.
     #[error("a range is 0 to 64 bits and their bytes, zero beyond these bits")]
     Range,
-    /// A field that is to be a handshake hash.
+    /// The handshake hash has the wrong length.
     #[error("a handshake hash is 32 bytes")]
     HandshakeHash,
-    /// Only an initiator sends symbols with its opening.
+    /// A responder was given `differs`, which applies only to the initiator's opening message.
     #[error("differs is for the initiator")]
     Differs,
-    /// Any line before the network.
+    /// A command arrived before `network`.
     #[error("the network comes first")]
     NoNetwork,
-    /// A second network.
+    /// `network` was given a second time.
     #[error("there is a network already")]
     NetworkTwice,
-    /// What the node is told too late.
+    /// `own` or `scope` arrived after the first item or session.
     #[error("own and scope come before the first item and the first session")]
     TooLate,
-    /// A message before the first opening.
+    /// A message arrived before any `open`.
     #[error("open a session first")]
     NoSession,
-    /// Not a network definition.
+    /// The network definition cannot be decoded.
     #[error("network: {0}")]
     Network(DecodeError),
-    /// Not an item.
+    /// The item cannot be decoded.
     #[error("item: {0}")]
     Item(#[from] DecodeError),
-    /// An item that does not verify, or not yet.
+    /// The item fails verification, possibly because a record that it depends on is still missing.
     #[error("item: {0}")]
     Verify(#[from] VerifyError),
 }
 
 impl Command {
-    /// Reads a line without its end.
+    /// Parses a line without its newline.
     pub(super) fn parse(line: &[u8]) -> Result<Self, LineError> {
         let line = str::from_utf8(line).map_err(|_| LineError::NotText)?;
         let fields: Vec<&str> = line.split(' ').collect();
@@ -116,8 +116,8 @@ fn bytes(field: &str) -> Result<Vec<u8>, LineError> {
     HEXLOWER.decode(field.as_bytes()).map_err(|_| LineError::Hex)
 }
 
-/// A range as in messages: the prefix has as many bytes as its bits need, and no field if that is
-/// none.
+/// Parses a scope range in its wire form: the prefix has exactly as many bytes as `bits` needs, and
+/// is omitted for 0 bits.
 fn range(bits: &str, prefix: &[&str]) -> Result<Range, LineError> {
     let number: u8 = bits.parse().map_err(|_| LineError::Range)?;
     let prefix = match prefix {

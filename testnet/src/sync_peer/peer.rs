@@ -1,4 +1,5 @@
-//! A node that does nothing by itself: what it holds, and one session at a time.
+//! The node behind `sync-peer`: an in-memory replica with at most one sync session, driven only by
+//! commands.
 
 use super::Answer;
 use super::command::{Command, LineError, Opening};
@@ -11,32 +12,33 @@ use hundi_ledger::replica::{Change, Key, Replica, Shelf, Status};
 use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The tags of the two messages that open a session.
+/// Tags of the two message types that open a session.
 const OPENINGS: [u8; 2] = [1, 2];
 
-/// One node.
+/// An in-memory node driven by `sync-peer` commands.
 pub(super) struct Peer {
     network: Network,
     own: BTreeSet<AuthorId>,
     scope: Range,
     replica: Replica,
     shelf: BTreeMap<Key, Vec<u8>>,
-    /// Own authors and the scope stay as they are.
+    /// Whether an item or session has been processed. After that, `own` and `scope` cannot change.
     begun: bool,
     link: Option<Link>,
 }
 
-/// The link of the last opening.
+/// State of the link created by the latest `open` command.
 struct Link {
     opening: Opening,
     session: Option<Session>,
-    /// Whether the session's opening message was said or heard.
+    /// Whether the session's opening message has been sent or received.
     opened: bool,
     offered: BTreeSet<Key>,
 }
 
 impl Link {
-    /// Ends the session that runs, keeping what its cache has offered.
+    /// Ends the current session, but keeps the set of cached items that it has offered to the
+    /// remote peer.
     fn end(&mut self) {
         if let Some(session) = self.session.take() {
             self.offered = session.into_offered();
@@ -57,7 +59,7 @@ impl Peer {
         }
     }
 
-    /// Does what a line asks for; the first one makes the node.
+    /// Executes a command. The initial `network` command creates the node.
     pub(super) fn carry_out(
         peer: &mut Option<Self>,
         command: Command,
@@ -102,7 +104,8 @@ impl Peer {
         Ok(())
     }
 
-    /// Own authors' items are kept wherever they lie.
+    /// Recreates the empty replica with the current scope and own authors, whose items are kept
+    /// even outside the scope.
     fn begin_again(&mut self) {
         self.replica = Replica::scoped(self.network.clone(), self.scope, self.own.clone());
     }
@@ -121,8 +124,8 @@ impl Peer {
         Ok(applied.status)
     }
 
-    /// Opens a session, in the place of one that runs. What was offered on a link is not offered
-    /// on it again.
+    /// Opens a session, replacing any current one. With the same handshake hash, items already
+    /// offered are not offered again.
     fn open(&mut self, opening: Opening, answer: &mut Answer) {
         self.begun = true;
         let before = self.link.take().map(|mut link| {
@@ -147,8 +150,8 @@ impl Peer {
         self.say(outs, answer);
     }
 
-    /// Takes a message of the other side. What comes before the opening or after the end was meant
-    /// for another session; an item may come at any time.
+    /// Handles a message from the remote peer. Items are accepted at any time; other messages are
+    /// ignored outside an open session.
     fn hear(&mut self, message: &[u8], answer: &mut Answer) -> Result<(), LineError> {
         let tag = message.first().copied();
         if tag != Some(TAG_ITEM) {
@@ -181,7 +184,8 @@ impl Peer {
         Ok(())
     }
 
-    /// An opening that comes while a session runs, or after one, begins another.
+    /// Handles an opening message from the remote peer. Starts a new session if the current one was
+    /// already opened.
     fn opened_by_the_other_side(&mut self, answer: &mut Answer) {
         let again = self.link.as_ref().filter(|link| link.opened).map(|link| link.opening);
         if let Some(opening) = again {
@@ -190,7 +194,7 @@ impl Peer {
         self.link.iter_mut().for_each(|link| link.opened = true);
     }
 
-    /// Carries out what a session asks for, in its order.
+    /// Processes a session's outputs in order, and writes the response lines.
     fn say(&mut self, outs: Vec<Out>, answer: &mut Answer) {
         for out in outs {
             match out {
@@ -198,7 +202,7 @@ impl Peer {
                     answer.line(format_args!("message {}", HEXLOWER.encode(&message)))
                 }
                 Out::SendItem(key) => {
-                    // What was dropped since is not held any more, and not said.
+                    // Skip an item that has been deleted since the session queued it.
                     if let Some(item) = self.shelf.item(&key) {
                         let message = [&[TAG_ITEM][..], &item].concat();
                         answer.line(format_args!("message {}", HEXLOWER.encode(&message)));

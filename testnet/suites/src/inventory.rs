@@ -1,4 +1,5 @@
-//! Builds the test binaries, lists their tests with suite and needs, and checks that no test in the source is missing from the list.
+//! Builds the test binaries, lists their tests with suite and prerequisites, and checks that every
+//! test in the source was compiled.
 
 use crate::suite::{self, POSTGRES_API, QUICK, RESTORES, TRACES_SOURCE};
 use anyhow::{Context, Result, ensure};
@@ -17,7 +18,7 @@ const GATEWAY_API: &str = "hundi-gateway::it";
 /// A compiled test binary.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Binary {
-    /// As nextest names it.
+    /// Binary ID, in nextest's format.
     pub(crate) id: String,
     pub(crate) path: PathBuf,
     pub(crate) package_dir: PathBuf,
@@ -32,7 +33,7 @@ pub(crate) struct Test {
     pub(crate) needs: Vec<&'static str>,
 }
 
-/// Builds everything, with Cargo's progress on standard error.
+/// Builds and returns all test binaries. Cargo's progress goes to standard error.
 pub(crate) fn build() -> Result<Vec<Binary>> {
     let metadata = ["metadata", "--no-deps", "--format-version=1"];
     let metadata: Value = serde_json::from_str(&stdout(Command::new("cargo").args(metadata))?)?;
@@ -59,7 +60,7 @@ pub(crate) fn build() -> Result<Vec<Binary>> {
     Ok(binaries)
 }
 
-/// Every test of these binaries. Fails if one is in no suite.
+/// Lists every test in `binaries`. Fails if an ignored test does not declare a suite.
 pub(crate) fn list(binaries: Vec<Binary>) -> Result<Vec<Test>> {
     let mut tests = Vec::new();
     for binary in binaries.into_iter().map(Rc::new) {
@@ -73,7 +74,8 @@ pub(crate) fn list(binaries: Vec<Binary>) -> Result<Vec<Test>> {
                 .collect())
         };
         let ignored = names(&["--ignored"])?;
-        // The harness prints the reason only when it is asked to run an ignored test, which it then skips.
+        // The test harness prints an ignore reason only when asked to run that test, which it then
+        // skips.
         let report = match ignored.is_empty() {
             true => String::new(),
             false => stdout(
@@ -106,7 +108,8 @@ fn ignore_reasons(report: &str) -> BTreeMap<&str, &str> {
         .collect()
 }
 
-/// Fails if a test function under `root` is in no binary of its package, as when a `mod` line is missing or a feature hides it.
+/// Fails if a test function under `root` was not compiled, for example because a `mod` line is
+/// missing or a feature hides it.
 pub(crate) fn check_complete(root: &Path, tests: &[Test]) -> Result<()> {
     let compiled: BTreeSet<(&Path, &str)> = tests
         .iter()
@@ -127,7 +130,7 @@ pub(crate) fn check_complete(root: &Path, tests: &[Test]) -> Result<()> {
     Ok(())
 }
 
-/// The names of functions with a test attribute, except names that a macro fills in.
+/// Returns the names of the test functions in `source`, except names supplied by a macro.
 fn test_functions(source: &str) -> impl Iterator<Item = &str> {
     let mut is_test = false;
     source.lines().map(str::trim).filter_map(move |line| {

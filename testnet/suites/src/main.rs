@@ -18,16 +18,18 @@ use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
 use suite::{POSTGRES_API, QUICK, RESTORES, SUITES};
 
-/// Build everything, and run the quick suite: every feature through its API, a few browser journeys, and the demo. This installs
-/// nothing, and skips tests whose requirements are missing.
+/// Build everything and run the quick suite: every feature through its API, a few browser journeys,
+/// and the demo. Installs nothing, and skips tests whose prerequisites are missing.
 #[derive(Debug, Parser)]
 #[command(name = "test.sh", bin_name = "bash testnet/test.sh", max_term_width = 80)]
 #[group(multiple = false)]
 struct Arguments {
-    /// Run these suites, or all of them. Install what they need, and fail if something is still missing.
+    /// Run these suites, or all if none is named. Install their prerequisites, and fail if any is
+    /// still missing.
     #[arg(long, value_name = "SUITE", num_args = 0.., value_parser = |name: &str| suite::named(name))]
     strict: Option<Vec<&'static str>>,
-    /// Like --strict, but run the lints and one shard of the slow suites: this one, or the commit's.
+    /// Like --strict, but run the lints and one shard of the slow suites (default: chosen by the
+    /// commit hash).
     #[arg(long, value_name = "NUMBER", value_parser = parse_shard)]
     shard: Option<Option<usize>>,
     /// List the suites.
@@ -43,7 +45,7 @@ fn parse_shard(text: &str) -> Result<usize, String> {
         .ok_or(format!("shards go from 1 to {shards}"))
 }
 
-/// The folders of this build.
+/// Directories of the current build: binaries, test tools and logs.
 struct Folders {
     programs: PathBuf,
     tools: PathBuf,
@@ -79,7 +81,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns whether everything passed.
+/// Builds and runs the selected suites. Returns whether everything passed.
 fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
     let (folders, commit, started) = (Folders::find()?, commit(), Instant::now());
     let mut stages = Stages::new(folders.logs.clone())?;
@@ -118,7 +120,7 @@ fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
 
     let testnet = folders.programs.join("hundi-testnet");
     if plan.needs().contains("page") {
-        // A full run tests the page that is shipped.
+        // A full run tests the release build of the web wallet; other runs use the quick build.
         let mut page = Command::new(&testnet);
         page.arg("page").args((!is_everything).then_some("--quick"));
         ensure!(stages.run("page", [page])?, "cannot build the page for phones");
@@ -148,7 +150,7 @@ fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
     Ok(report(&stages, plan.tests.len(), started))
 }
 
-/// The commit's id; a fixed one where there is no git.
+/// Returns the current commit hash, or all zeros if Git is unavailable.
 fn commit() -> String {
     let output = Command::new("git").args(["rev-parse", "HEAD"]).stderr(Stdio::null()).output();
     let output = output.ok().filter(|it| it.status.success());
@@ -171,7 +173,7 @@ fn report_skipped(skipped: &[Test], missing: &[&Need]) {
     println!();
 }
 
-/// Returns whether every stage passed.
+/// Prints the summary of all stages. Returns whether every stage passed.
 fn report(stages: &Stages, tests: usize, started: Instant) -> bool {
     for (name, seconds, passed) in &stages.done {
         let failed = format!("  FAILED: see {}", stages.log(name).display());

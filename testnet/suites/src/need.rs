@@ -1,15 +1,16 @@
-//! Test prerequisites and their detection. `testnet/install.sh` installs each by the same name.
+//! Test prerequisites and their detection. `testnet/install.sh` installs each one under the same
+//! name.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// One requirement.
+/// A tool or system capability that some tests require.
 #[derive(Debug)]
 pub(crate) struct Need {
     pub(crate) name: &'static str,
-    /// How a user gets it.
+    /// Installation hint shown to the user.
     pub(crate) hint: &'static str,
-    /// Takes the folder of test-only tools.
+    /// Checks whether the prerequisite is available, given the directory of test-only tools.
     pub(crate) is_met: fn(&Path) -> bool,
 }
 
@@ -112,7 +113,7 @@ const MOUNT_PROBE: &str = r#"dir=$(mktemp -d) && trap 'rm -rf "$dir"' EXIT && cd
 const NAMESPACES_PROBE: &str = r#"[ "$(id -u)" = 0 ] || set -- --map-current-user --keep-caps
     unshare "$@" --net --pid --fork --mount-proc ip link add name probe type veth"#;
 
-/// Looks where testnet/town/src/town/postgres.rs does.
+/// Shell script that looks for PostgreSQL in the same places as the test cluster does.
 const POSTGRES_PROBE: &str = r#"[ -n "$HUNDI_POSTGRES_BIN" ] && set -- "$HUNDI_POSTGRES_BIN" ||
         set -- "$(pg_config --bindir)" /usr/lib/postgresql/*/bin
     for bin; do [ -x "$bin/initdb" ] && [ -x "$bin/postgres" ] && exit 0; done

@@ -4,12 +4,12 @@ use crate::inventory::Test;
 use crate::suite::{CHECKS, Check, LINT, QUICK};
 use std::collections::BTreeSet;
 
-/// Shards of slow tests. Raise it when a shard takes too long for CI.
+/// Number of shards for the slow tests. Raise it when a shard takes too long for CI.
 const TEST_SHARDS: usize = 20;
-/// Building this takes minutes, so the tests that need it share the last shard.
+/// Prerequisite that takes minutes to build, so all tests that need it share the last shard.
 const PREVIOUS_RELEASE: &str = "previous-release";
 
-/// What to run.
+/// The tests and checks selected for one run.
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) tests: Vec<Test>,
@@ -24,12 +24,13 @@ fn slow_checks() -> impl Iterator<Item = &'static Check> {
     CHECKS.iter().filter(|it| is_slow(it.suite))
 }
 
-/// Each slow check takes minutes, and so is a shard of its own.
+/// Returns the total number of shards: the test shards, one per slow check, and one for the
+/// previous release.
 pub(crate) fn shards() -> usize {
     TEST_SHARDS + slow_checks().count() + 1
 }
 
-/// The shard of a commit, from 1.
+/// Maps a commit hash to a shard number, starting from 1.
 pub(crate) fn shard_of(commit: &str) -> usize {
     commit.get(..7).and_then(|it| usize::from_str_radix(it, 16).ok()).unwrap_or(0) % shards() + 1
 }
@@ -42,7 +43,8 @@ impl Plan {
         }
     }
 
-    /// The lints and one shard. Slow tests are dealt out in turn, so that each of their shards has a part of every large suite.
+    /// Plans the lints and one shard. Slow tests are assigned round-robin, so that every large
+    /// suite is spread over all test shards.
     pub(crate) fn of_shard(all: &[Test], shard: usize) -> Self {
         let mut plan = Self::of_suites(all, &[LINT]);
         let slow = all.iter().filter(|it| is_slow(it.suite));

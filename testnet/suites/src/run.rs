@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// The stages of one run so far.
+/// Results and log directory of the stages run so far.
 #[derive(Debug)]
 pub(crate) struct Stages {
     logs: PathBuf,
-    /// Name, seconds, and whether it passed.
+    /// Each finished stage's name, duration in seconds, and whether it passed.
     pub(crate) done: Vec<(String, u64, bool)>,
 }
 
@@ -29,7 +29,7 @@ impl Stages {
         self.logs.join(format!("{name}.log"))
     }
 
-    /// Runs all commands, also after one has failed. Returns whether all passed.
+    /// Runs all commands of a stage, continuing after failures. Returns whether all passed.
     pub(crate) fn run(
         &mut self,
         name: &str,
@@ -52,13 +52,14 @@ impl Stages {
     }
 }
 
-/// Runs a command, and copies both of its outputs to ours and to the log.
+/// Runs a command, copying its stdout and stderr to standard output and to the log. Returns whether
+/// it succeeded.
 fn tee(mut command: Command, log: &mut File) -> Result<bool> {
     let (mut output, writer) = io::pipe()?;
     command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer);
     let program = command.get_program().display().to_string();
     let mut child = command.spawn().with_context(|| format!("cannot start {program}"))?;
-    // It holds our ends of the pipe.
+    // Close this process's write ends of the pipe, or the read loop would never see end of file.
     drop(command);
     let mut buffer = [0; 8192];
     while let length @ 1.. = output.read(&mut buffer)? {
@@ -68,13 +69,14 @@ fn tee(mut command: Command, log: &mut File) -> Result<bool> {
     Ok(child.wait()?.success())
 }
 
-/// The commands that run exactly these tests. `prefix` is a program, with its arguments, that starts each of them.
+/// Returns the commands that run exactly these tests. `prefix` is an optional wrapper program with
+/// its arguments.
 pub(crate) fn test_commands(tests: &[&Test], prefix: &[&Path]) -> Vec<Command> {
     let mut by_binary: BTreeMap<&Binary, Vec<&str>> = BTreeMap::new();
     for test in tests {
         by_binary.entry(&test.binary).or_default().push(&test.name);
     }
-    // Many tests wait for programs, databases and disks.
+    // Use two threads per core, because many tests wait on processes, databases and disks.
     let threads = format!(
         "--test-threads={}",
         2 * std::thread::available_parallelism().map_or(1, usize::from)
@@ -105,7 +107,8 @@ pub(crate) fn test_commands(tests: &[&Test], prefix: &[&Path]) -> Vec<Command> {
         return vec![nextest];
     }
     let harness = |(binary, names): (&Binary, Vec<&str>)| {
-        // A test that hangs must not hold up CI for good. The harness names it after a minute.
+        // Kill a hung test binary after an hour, so that it cannot block CI. The harness names slow
+        // tests after a minute.
         let mut harness = command(Path::new("timeout"));
         harness.args(["--foreground", "--kill-after=10", "1h"]).arg(&binary.path);
         harness

@@ -1,18 +1,21 @@
-//! The suites, the checks that are commands and not test functions, and how a test declares its suite.
+//! Defines the test suites and the shell-command checks, and parses the suite declared in a test's
+//! `#[ignore]` attribute.
 
 use crate::need;
 use anyhow::{Context, Result};
 
-/// The README's command. A test without `#[ignore]` is in it.
+/// The default suite, run by the README's command. Includes every test without `#[ignore]`.
 pub(crate) const QUICK: &str = "quick";
-/// Runs in every shard.
+/// The lint suite, which runs in every shard.
 pub(crate) const LINT: &str = "lint";
-/// The gateway's quick API tests again, with journal and register in PostgreSQL.
+/// Suite that reruns the gateway's quick API tests with the journal and customer database in
+/// PostgreSQL.
 pub(crate) const POSTGRES_API: &str = "postgres-api";
-/// The same tests again, each ending with a restore of its mirror.
+/// Suite that reruns the gateway's quick API tests, ending each with a restore from the journal
+/// mirror.
 pub(crate) const RESTORES: &str = "restores";
 
-/// Each suite's name and contents.
+/// Each suite's name and description.
 pub(crate) const SUITES: &[(&str, &str)] = &[
     (QUICK, "every feature through its API, browser journeys, the demo"),
     (LINT, "formatting, Clippy, licences, no_std, script linters"),
@@ -56,7 +59,8 @@ const fn check(
     Check { name, suite, needs, script }
 }
 
-/// In the order in which they run. `traces` is last because it leaves a gateway built with its feature.
+/// All checks, in execution order. `traces` is last because it leaves behind a gateway built with
+/// the `otel` feature.
 #[rustfmt::skip]
 pub(crate) static CHECKS: &[Check] = &[
     check(QUICK, "demo", &[], r#""$PROGRAMS/hundi-testnet" demo"#),
@@ -89,7 +93,7 @@ pub(crate) static CHECKS: &[Check] = &[
         cargo clippy "$@" -- -D warnings && cargo test "$@""#),
 ];
 
-/// The source file whose tests the check `traces` builds and runs.
+/// The source file whose tests are built and run by the `traces` check.
 pub(crate) const TRACES_SOURCE: &str = "settlement-gateway/tests/it/traces.rs";
 
 pub(crate) fn named(name: &str) -> Result<&'static str> {
@@ -100,7 +104,8 @@ pub(crate) fn named(name: &str) -> Result<&'static str> {
         .with_context(|| format!("no suite is called {name:?}; there are {}", all()))
 }
 
-/// Reads the text of `#[ignore = "…"]`: `SUITE: needs A, B`, or `SUITE: any reason`. Returns the suite and the needs.
+/// Parses the text of `#[ignore = "…"]`, either `SUITE: needs A, B` or `SUITE: any reason`. Returns
+/// the suite and its prerequisites.
 pub(crate) fn declared(text: &str) -> Result<(&'static str, Vec<&'static str>)> {
     let (suite, rest) = text
         .split_once(": ")

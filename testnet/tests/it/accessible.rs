@@ -1,5 +1,5 @@
-//! What a screen reader, a keyboard and weak eyes find on the pages: axe-core looks at every screen, light and dark, in both
-//! languages. `testnet/test.sh --strict` fetches it.
+//! Accessibility tests: axe-core checks every screen, in light and dark mode and in both languages.
+//! `testnet/test.sh --strict` downloads axe-core.
 
 use crate::clerks::{Desk, follow};
 use crate::phones::{ask, paste};
@@ -8,6 +8,7 @@ use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::town::paths;
 use serde_json::{Value, json};
 
+/// Runs the axe-core accessibility rules in a browser window. Holds axe-core's source.
 pub(crate) struct Judge(String);
 
 impl Judge {
@@ -19,10 +20,10 @@ impl Judge {
         )
     }
 
-    /// Panics with what is wrong on the screen that is shown.
+    /// Panics if axe-core reports a violation on the current screen.
     pub(crate) fn look(&self, window: &Window<'_>, screen: &str) {
         window.run(&self.0).unwrap();
-        // What is on its way in is judged when it has landed.
+        // Cancel animations, so that elements are checked in their final state.
         window.run("document.getAnimations().forEach((it) => it.cancel())").unwrap();
         let rules = json!({ "resultTypes": ["violations"] });
         let script = format!(

@@ -1,5 +1,6 @@
-//! The auditor over a real run: everything that it judges is written down, it finds nothing wrong,
-//! and whoever changes what was written down is found out, by the rule that the change breaks.
+//! Tests the auditor on a recorded simulation. The unmodified recording must be complete and pass
+//! the audit. Each other test tampers with the recording and expects a violation of the matching
+//! invariant.
 
 use hundi_auditor::facts::{Account, Facts, Posting, Stop};
 use hundi_auditor::run::{Invariant, judge};
@@ -9,13 +10,13 @@ use serde_json::json;
 use std::sync::OnceLock;
 
 const SEED: u64 = 1;
-/// Outcomes and tags of items, by the protocol.
+/// Payment outcome codes and item type tags, as the protocol defines them.
 const SETTLED: Option<u8> = Some(0);
 const LATE: Option<u8> = Some(17);
 const ITEM_FREEZE: u8 = 4;
 const ITEM_PROOF: u8 = 6;
 
-/// A run in which somebody spends twice and somebody's phone is lost.
+/// Returns the cached recording of a simulation with a double spend and a lost phone.
 fn facts() -> Facts {
     static FACTS: OnceLock<Facts> = OnceLock::new();
     let facts = FACTS.get_or_init(|| {
@@ -33,7 +34,8 @@ fn facts() -> Facts {
     facts.clone()
 }
 
-/// After the change the invariant is broken, and among what is said of it are these words.
+/// Applies `change` to the recording, and asserts that the auditor reports a violation of
+/// `invariant` whose message contains `words`.
 #[track_caller]
 fn breaks(invariant: Invariant, words: &str, change: impl FnOnce(&mut Facts)) {
     let mut facts = facts();
@@ -44,7 +46,7 @@ fn breaks(invariant: Invariant, words: &str, change: impl FnOnce(&mut Facts)) {
     assert!(found, "{invariant}, {words}: {broken:#?}");
 }
 
-/// The place of the settlement of an honest payment in the journal.
+/// Returns the index of a journal transaction that settles an honest payment.
 fn settlement(facts: &Facts) -> usize {
     let accepted = |id: &[u8; 32]| facts.acceptances.iter().any(|one| one.entry == *id);
     let settles = facts.banks[0].transactions.iter().position(|one| {
@@ -84,7 +86,8 @@ fn convergence() {
 
 #[test]
 fn no_honest_loss() {
-    // Of one that its payee refused or returns nothing is owed, so all of them go.
+    // Remove every settlement: a single one might be a refused or returned payment, for which
+    // nothing is owed.
     breaks(Invariant::NoHonestLoss, "never paid", |facts| {
         facts.banks[0].transactions.retain(|one| one.entry.is_none());
         facts.banks[0].answers.clear();

@@ -1,12 +1,12 @@
-//! The bench's command, as a program uses it: small, with one JSON object, the same figures in every
-//! case, and an exit status that says whether every expectation held.
+//! Runs the benchmark commands at small sizes, as a script would. Each must print one JSON report
+//! with the expected metrics, and its exit status must show whether all targets were met.
 
 use serde_json::Value;
 use std::process::Command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-judges");
 
-/// What every case has.
+/// Metrics that every sync benchmark case must report.
 const FIGURES: [&str; 9] = [
     "metadata_bytes_up",
     "metadata_bytes_down",
@@ -41,7 +41,7 @@ fn one_run_measures_every_case_and_says_what_held() {
     assert_eq!(report["ok"], held);
     for one in expectations {
         assert_eq!(one["held"], number(one, "measured") <= number(one, "limit"), "{one}");
-        // Bytes, trips and what became of things are the same on every machine; times are not.
+        // Byte counts, round trips and sync results are the same on every machine; timings are not.
         let name = one["name"].as_str().unwrap();
         let certain =
             ["bytes", "trips", "equal", "hold", "gain"].iter().any(|it| name.contains(it));
@@ -109,7 +109,8 @@ fn connected_phones_pay_and_receive_their_outcomes() {
     assert!(load["ratio_to_engine"].is_number(), "{report}");
 }
 
-/// More phones than a gateway tells everything, on real sockets. Only counts are judged at this size.
+/// Connects more phones over real sockets than a gateway serves unfiltered. At this small size,
+/// only counts are checked.
 #[test]
 #[ignore = "long: a bench"]
 fn a_crowd_stays_connected_and_everybody_hears_what_is_theirs() {
@@ -131,7 +132,8 @@ fn two_banks_of_different_sizes_are_compared() {
     let output = Command::new(PROGRAM).args(args.split(' ')).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
     let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
-    // The ratios depend on the machine. The bench itself checks the answers.
+    // The ratios depend on the machine, so they are not asserted. The benchmark itself checks the
+    // responses.
     assert_eq!(report["expectations"].as_array().map(Vec::len), Some(5), "{report}");
 }
 

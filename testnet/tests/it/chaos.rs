@@ -1,5 +1,4 @@
-//! The chaos command, as a program uses it: small, with one JSON object, and everything that was
-//! acknowledged still there.
+//! Runs a short `chaos` command and checks its JSON report: no acknowledged write may be lost.
 
 use serde_json::Value;
 use std::process::Command;
@@ -24,15 +23,17 @@ fn real_programs_live_through_kills_stops_a_full_disk_and_damage() {
     assert_eq!(done, (36, 9, 18), "{report}\n{progress}");
     assert_eq!(number("corruptions_refused") + number("corruptions_recovered"), 18, "{report}");
     assert!(number("payments") > 0 && number("entries") > 0 && number("audits") > 5);
-    // Payers who have seen that the payee accepts lose nothing either.
+    // Some payments must have been accepted by their payee in time, so that this case is covered
+    // too.
     assert!(number("payments_received") > 0, "{report}");
 
-    // Both need a disk of our own; where there can be none, the report says so.
+    // Power cuts and a full disk both need a dedicated disk. If none can be mounted, the report
+    // lists them as left out.
     let left_out = !report["left_out"].as_array().unwrap().is_empty();
     assert_eq!(number("power_cuts"), if left_out { 0 } else { 6 }, "{report}");
     assert_eq!(number("disk_full") == 0, left_out, "{report}");
 
-    // Every kill is in the histogram, once.
+    // The histogram counts every kill exactly once.
     let histogram = &report["histogram"];
     let rows = histogram["in_flight"].as_array().unwrap();
     let sum = |name: &str| rows.iter().map(|row| row[name].as_u64().unwrap()).sum::<u64>();
@@ -40,7 +41,8 @@ fn real_programs_live_through_kills_stops_a_full_disk_and_damage() {
     assert_eq!(histogram["idle"].as_u64().unwrap() + before + between, 36, "{report}");
     assert_eq!(number("kills_between_persist_and_ack"), between);
     assert!(between > 0, "{report}");
-    // Where kills fall is chance: a share of few is no verdict. The status follows the report.
+    // Kill timing is random, so a short run may miss the target share of kills between persist and
+    // acknowledgement. The exit status must still match the report.
     let expectations = report["expectations"].as_array().unwrap();
     for one in expectations {
         let by_chance = one["name"] == "kills between persist and acknowledgement";

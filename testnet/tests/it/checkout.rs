@@ -1,4 +1,4 @@
-//! The hosted checkout in a browser, with the tab closed after every step.
+//! Browser test of the hosted checkout, which simulates closing the tab after every step.
 
 use crate::accessible::Judge;
 use crate::phones::keep;
@@ -39,7 +39,7 @@ fn address(window: &Window<'_>) -> String {
     text(&window.run("return location.href").unwrap()).to_owned()
 }
 
-/// Opens the page again without the state that a closed tab loses.
+/// Reopens the current page with empty session storage, as if the tab had been closed.
 fn reopen(window: &Window<'_>) {
     let url = address(window);
     window.run("sessionStorage.clear()").unwrap();
@@ -116,7 +116,7 @@ fn a_link_is_paid_once_although_the_page_is_closed_at_every_step() {
     asha.reload().unwrap();
     check(&asha, "Confirm your payment");
 
-    // A second payer, whose page stops following the order.
+    // A second payer opens the same checkout, and her page stops receiving order updates.
     meera.go(&checkout).unwrap();
     check(&meera, "updates by itself");
     meera.press("Pay from your account").unwrap();
@@ -124,7 +124,7 @@ fn a_link_is_paid_once_although_the_page_is_closed_at_every_step() {
     meera.run("const real = fetch; window.fetch = (path, init) => init.body ? (window.fetch = real)(path, init) : Promise.reject()").unwrap();
     check(&meera, "No connection");
 
-    // The payment arrives, but no response does.
+    // The payment reaches the bank, but the response is lost.
     asha.run("const real = fetch; window.fetch = (...request) => real(...request).then(() => Promise.reject())").unwrap();
     asha.press("Pay ₹70").unwrap();
     check(&asha, "you will not pay twice");

@@ -1,5 +1,5 @@
-//! The desk in real browsers: a caller who misses a payment, a double spend reviewed to its end by two people, and a month
-//! that is closed; and what commands did before the desk could.
+//! Browser tests of the back office: finding a customer's payment, closing a double-spend review
+//! with maker-checker approval, closing a month, and the forms that match CLI commands.
 
 mod month;
 mod rails;
@@ -32,20 +32,21 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tempfile::TempDir;
 
-/// Where staff works.
+/// Size of a staff member's desktop browser window, in pixels.
 pub(crate) const SCREEN: (u32, u32) = (1280, 800);
 const DAY: u64 = 86_400;
-/// What a keyboard sends for that key, to the browser's driver.
+/// WebDriver's code for the Enter key.
 const ENTER: &str = "\u{e007}";
-/// What every wallet begins with.
+/// Initial balance of every test account, in minor units.
 const FUND_MINOR: u64 = 100_000;
 
-/// A bank with its desk.
+/// A running gateway that serves the back office.
 pub(crate) struct Desk {
-    // It ends before its directory.
+    // Declared first, so that the process ends before its directory is deleted.
     gateway: Process,
     dir: TempDir,
-    /// As of when its books were written: the month may turn during a test.
+    /// Last day of the previous month, fixed when the journal is seeded because the month may
+    /// change during a test.
     end_of_last_month: String,
 }
 
@@ -53,7 +54,7 @@ fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
 }
 
-/// The date of a Unix time, in UTC.
+/// Formats a Unix time as a UTC date, `YYYY-MM-DD`.
 fn date(time: u64) -> String {
     let time = UNIX_EPOCH + Duration::from_secs(time);
     humantime::format_rfc3339_seconds(time).to_string()[..10].to_owned()
@@ -63,7 +64,8 @@ fn day_of_month(time: u64) -> u64 {
     date(time)[8..].parse().unwrap()
 }
 
-/// Books that begin last month, with 700 paid in then and 300 just now.
+/// Writes a journal that starts last month, with a deposit of ₹700 last month and one of ₹300 at
+/// `time`.
 fn write_books(dir: &Path, time: u64) {
     let home = Home::open(dir).unwrap();
     let (network, loaded) = (home.network().unwrap(), keys::load(&home).unwrap());
@@ -93,7 +95,8 @@ fn write_books(dir: &Path, time: u64) {
     assert_eq!(loaded.number, BankNumber(1));
 }
 
-/// Somebody of the staff, with a login and a role, who has chosen a password and is at the desk of that bank.
+/// Creates a staff member with this login and role, sets their password, and returns their
+/// logged-in back-office window.
 pub(crate) fn clerk<'d>(
     bank: &Client,
     driver: &'d Driver,
@@ -112,7 +115,7 @@ pub(crate) fn clerk<'d>(
 }
 
 impl Desk {
-    /// Opens it.
+    /// Creates a bank with a seeded journal and starts its gateway.
     pub(crate) fn open() -> Self {
         let (dir, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
         let home = dir.path().join("bank");
@@ -124,24 +127,25 @@ impl Desk {
         let _made: Value = run_json(&binaries.gateway, &home, &init).unwrap();
         let time = now() - 1;
         write_books(&home, time);
-        // Claims end while the test waits: whoever reviews sees it at once.
+        // Tick every second, so that the reviewer promptly sees a claim period end during the test.
         let settings = home.join("gateway.toml");
         let before = std::fs::read_to_string(&settings).unwrap();
         std::fs::write(&settings, format!("{before}\ntick_s = 1\n")).unwrap();
         let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
         let log = dir.path().join("bank.log");
         let gateway = Process::start(&binaries.gateway, &home, &log, &args).unwrap();
-        // It takes books that it has not begun itself for a copy.
+        // The gateway treats a journal that it did not create as a restored copy, so it must be
+        // resumed.
         let _resumed: Value = gateway.client().post("/v1/resume", &json!({})).unwrap();
         Self { gateway, dir, end_of_last_month: end_of_last_month(time) }
     }
 
-    /// What its machine's owner asks it by.
+    /// Returns the client for the gateway's admin API.
     pub(crate) fn client(&self) -> &Client {
         self.gateway.client()
     }
 
-    /// Somebody who has chosen a password, and is inside.
+    /// Creates a staff member and returns their logged-in window, at desktop size.
     pub(crate) fn log_in<'d>(
         &self,
         driver: &'d Driver,
@@ -152,6 +156,8 @@ impl Desk {
         clerk(self.client(), driver, (login, role), SCREEN, dark)
     }
 
+    /// Creates a funded account and a device with a ₹100 spending grant. Returns the device and the
+    /// account ID.
     pub(crate) fn person(&self, name: &str, seed: u8, claim_s: u32) -> (Person, String) {
         let status: Value = self.client().get("/v1/status").unwrap();
         let text = |name: &str| status[name].as_str().unwrap();
@@ -176,11 +182,11 @@ impl Desk {
         let file = container::encode(items.iter().map(Vec::as_slice)).unwrap();
         let path = self.dir.path().join("items");
         std::fs::write(&path, file).unwrap();
-        // Of what is contested the command says so by its status.
+        // Ignore the exit status, which is non-zero if a payment is contested.
         self.command(&["submit", path.to_str().unwrap()]);
     }
 
-    /// Has a command done on the gateway's machine, whatever comes of it.
+    /// Runs a `hundi-gateway` command and ignores its exit status.
     fn command(&self, arguments: &[&str]) {
         let gateway = Binaries::find().unwrap().gateway;
         let mut command = std::process::Command::new(gateway);
@@ -188,11 +194,13 @@ impl Desk {
         command.arg("--dir").arg(home).args(arguments).output().unwrap();
     }
 
-    /// Asha has paid 12.50 to Ravi, and a copied phone the same money twice: its claims end within seconds.
+    /// Submits two payments from Asha to Ravi (₹12.50 and ₹7) and a double spend by a cloned phone,
+    /// whose claim period ends within seconds. Returns the cloned phone's author ID.
     pub(crate) fn have_a_day(&self) -> String {
         let (mut asha, _) = self.person("Asha", 11, 3_600);
         let (ravi, _) = self.person("रवि की चाय <b>", 12, 3_600);
-        // Its payments must reach the bank before its claims end, also on a busy machine.
+        // The claim period must be long enough for the payments to reach the bank on a busy
+        // machine.
         let (mut copied, _) = self.person("Chandra", 13, 15);
         let paid = [1_250, 700].map(|minor| asha.pay(&ravi, minor).item);
         self.submit(&paid);
@@ -205,12 +213,12 @@ impl Desk {
     }
 }
 
-/// The last day of the month before that of `time`, in UTC.
+/// Returns the last day of the month before `time`, in UTC.
 fn end_of_last_month(time: u64) -> String {
     date(time - day_of_month(time) * DAY)
 }
 
-/// Follows a link.
+/// Waits for a link that contains `text`, and clicks it.
 pub(crate) fn follow(window: &Window<'_>, text: &str) {
     let script = format!(
         "const link = [...document.querySelectorAll('main a, nav a')].find((it) => it.innerText.includes({text:?}));
@@ -227,15 +235,16 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     let cheat = desk.have_a_day();
     let meera = desk.log_in(&driver, "meera", "reviewer", false);
 
-    // "I paid 12.50, and they did not get it."
+    // A customer complains that her payment of ₹12.50 did not arrive.
     meera.write("input[type=search]", "ash").unwrap();
     meera.press("Asha").unwrap();
     meera.sees("for devices").unwrap();
-    // A sum that nobody has paid shows others: people remember it wrongly.
+    // An amount without an exact match suggests other payments, because customers misremember
+    // amounts.
     meera.write("input[inputmode=decimal]", "12").unwrap();
     meera.sees("Is it one of these?").unwrap();
     meera.write("input[inputmode=decimal]", ".50").unwrap();
-    // The whole list may come after the sum was typed.
+    // The unfiltered list may load after the amount was typed, so wait for the filter to apply.
     let payee = "रवि की चाय <b>";
     let is_found = || meera.text().map(|it| it.contains(payee) && !it.contains("₹7.00"));
     meera.until(is_found, "the payment of 12.50 alone").unwrap();
@@ -243,7 +252,7 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     meera.sees("Payment of ₹12.50").unwrap();
     meera.sees("Your payment has arrived").unwrap();
 
-    // One asks for the review to be closed, once nobody can claim any more; the other one does it.
+    // After the claim period ends, one reviewer requests closing the review and a second approves.
     loop {
         let case: Value = desk.client().get(&format!("/v1/cases/{cheat}")).unwrap();
         if case["claim_until"].as_u64().unwrap() + 1 < now() {
@@ -266,11 +275,12 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     ravi.sees("The phone was copied").unwrap();
     ravi.press("Approve").unwrap();
     ravi.sees("Approved by RAVI").unwrap();
-    // Who agrees is noted before it is done.
+    // The approval is recorded before the change is applied, so poll for the result.
     let case = || desk.client().get::<Value>(&format!("/v1/cases/{cheat}")).unwrap();
     until("the review is closed", || case()["closed"].is_u64());
 
-    // Last month, in one go. What was closed stays as it was.
+    // Close all of last month's days in one step. Their totals must include only last month's
+    // deposit.
     follow(&meera, "Books");
     follow(&meera, "Days");
     meera.run(&format!("location.hash = '#/books/days?close={end}'")).unwrap();
@@ -288,7 +298,7 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     assert_eq!(paid_in(&days), 70_000, "{days}");
 }
 
-/// Fills in a form, and has a deed done.
+/// Fills in a change request form with a reason, submits it and waits for "Done".
 fn do_it(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: &str) {
     for (field, text) in fields {
         window.write(&format!("#field-{field}"), text).unwrap();
@@ -318,7 +328,7 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         window.sees("Offline exposure is up to ₹").unwrap();
         shown("today");
 
-        // "It says that the request was cancelled."
+        // A customer reports that her phone says the payment request was cancelled.
         open(&format!("payments/{}", refused.id));
         window.sees("The request was cancelled, or paid before.").unwrap();
         window.sees("लेने वाले ने माँग वापस ले ली थी").unwrap();
@@ -329,7 +339,7 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         window.sees("A cheque, by the machine").unwrap();
         shown("machine");
 
-        // A bearer grant, whose key no device of the bank has yet.
+        // Issue a bearer grant to a key that the bank has not seen before.
         let status: Value = desk.client().get("/v1/status").unwrap();
         let text = |name: &str| status[name].as_str().unwrap().parse().unwrap();
         let voucher = Person::new(
@@ -352,7 +362,7 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         let device: Value = desk.client().get(&format!("/v1/grants/{}", voucher.author)).unwrap();
         assert_eq!(device["grants"][1]["bearer"], true, "{device}");
 
-        // What a phone without a network has carried.
+        // Import a file of payments exported from an offline phone.
         let file = desk.dir.path().join("phone.hundi");
         std::fs::write(&file, container::encode([&*carried.item]).unwrap()).unwrap();
         open("books/files");
@@ -374,7 +384,7 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         shown("audit");
     }
 
-    // A shop and its owner belong together.
+    // Link a shop's account to its owner's.
     let window = desk.log_in(&driver, "sita", "reviewer", false);
     window.run(&format!("location.hash = '#/do/accounts-links?account={account}'")).unwrap();
     window.sees("Other customer").unwrap();
@@ -424,7 +434,7 @@ fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
     let open = |deed: &Value| {
         let id = deed["id"].as_str().unwrap();
         meera.run(&format!("location.hash = '#/deeds/{id}'")).unwrap();
-        // The number is among the details, which are closed.
+        // The ID is in a collapsed details element, so read `textContent`.
         let shown = format!(
             "const text = document.querySelector('main').textContent;
              return text.includes('cannot be shown') ? 'broken' : text.includes('{id}') && 'there'"
@@ -433,7 +443,8 @@ fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
         assert_eq!(meera.run(&shown).unwrap(), "there", "{deed:#}");
     };
     deeds.iter().for_each(&open);
-    // Whoever is invited has no account that says the currency.
+    // An invitation has no account to take the currency from, but its amount must still be
+    // formatted.
     open(deeds.iter().find(|deed| deed["path"] == "/v1/invitations").unwrap());
     meera.sees("₹5.00").unwrap();
 
@@ -450,7 +461,7 @@ fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
 #[ignore = "browser: needs chromium"]
 fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
     let (desk, driver) = (Desk::open(), Driver::start().unwrap());
-    // The deed that opens the account has the same number.
+    // The change request that opens an account has the same ID as the account.
     desk.command(&["account", "open", "Binu", "--currency", "INR"]);
     let found: Value = desk.client().get("/v1/accounts?search=binu").unwrap();
     let account = found["accounts"][0]["account"].as_str().unwrap();
@@ -478,7 +489,7 @@ fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
             seek(ENTER);
             is_at(&format!("customers/{account}"));
         }
-        // Whoever sees the whole list finds the customer there, too.
+        // The search in the customer list also matches the account ID.
         clerk.run(&format!("location.hash = '#/customers?search={account}'")).unwrap();
         follow(&clerk, "Binu");
         is_at(&format!("customers/{account}"));
@@ -494,7 +505,8 @@ fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
     }
 }
 
-/// Has Lakshmi log in, and Tara, the one customer so far: Tara's account, Lakshmi's, and the logins of both.
+/// Opens an account for Lakshmi, and creates logins for her and for Tara, who must be the only
+/// existing customer. Returns Tara's account, Lakshmi's account and the logins `[Lakshmi, Tara]`.
 pub(crate) fn family(bank: &Counter) -> (String, Value, [Value; 2]) {
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let purse = accounts["accounts"][0]["account"].as_str().unwrap().to_owned();
@@ -516,7 +528,7 @@ fn the_desk_says_what_a_phone_can_pay_whose_owner_has_a_guardian() {
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();
     let (purse, _, [guardian, tara]) = family(&bank);
 
-    // Both roles of a customer are in one place.
+    // The "More" menu offers both the merchant and the guardian action.
     let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
     meera.run(&format!("location.hash = '#/customers/{purse}'")).unwrap();
     meera.sees("More").unwrap();
@@ -536,7 +548,7 @@ fn the_desk_says_what_a_phone_can_pay_whose_owner_has_a_guardian() {
     lakshmi.press("Save").unwrap();
     lakshmi.sees("Saved").unwrap();
 
-    // The phone has its parts of the old limit, ₹1,000, for some days.
+    // The phone's grants for its old ₹1,000 limit stay valid for a few more days.
     for (login, screen, dark) in [("anil", SCREEN, false), ("sita", (390, 844), true)] {
         let clerk = clerk(bank.client(), &driver, (login, "admin"), screen, dark);
         let shown = |name: &str| keep(&clerk, &format!("desk-ward-{name}-{login}"));

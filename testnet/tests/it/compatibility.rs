@@ -51,7 +51,7 @@ fn old_scoped_devices_refuse_a_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
 }
 
-/// The previous release's session head cannot convey more than about 750 freezes.
+/// The previous release's sync session header cannot carry more than about 750 freezes.
 #[test]
 #[ignore = "compatibility: needs previous-release"]
 fn old_scoped_devices_refuse_one_of_901_frozen_payers() {
@@ -72,7 +72,8 @@ fn payments_settle_between_old_and_new_banks() {
     let north = Bank::start(north, Previous, 1, addresses[0], Some(addresses[1]));
     let south = Bank::start(south, Current, 2, addresses[1], Some(addresses[0]));
 
-    // Each device reaches only its own bank, so entries and outcomes must cross the link between the gateways.
+    // Each device connects only to its own bank, so payments and their outcomes must cross the link
+    // between the gateways.
     let (asha, binu) = (north.enrol("Asha", Previous, Init), north.enrol("Binu", Previous, Join));
     let (lata, ravi) = (south.enrol("Lata", Current, Init), south.enrol("Ravi", Current, Join));
     for (old, new) in [(&asha, &ravi), (&binu, &lata)] {
@@ -81,8 +82,9 @@ fn payments_settle_between_old_and_new_banks() {
         }
     }
 
-    // Only joined payers: in the previous release, a checkpoint can overtake an `init` payer's gossip, and a remote payee at
-    // another bank then never sees the payment.
+    // Use only payers enrolled with `hundi join`. In the previous release, a bank checkpoint can
+    // overtake the gossip of a payer enrolled with `hundi init`, and a remote payee at another bank
+    // then never sees the payment.
     println!("through the gateways only");
     for device in [&binu, &ravi] {
         device.disconnect();
@@ -123,7 +125,8 @@ fn settles_on_every_route(gateway: Release, devices: [(Release, Enrolment); 2]) 
     expect_all(&pay_each_other(&asha, &ravi), "settled");
 
     settles_after_paying_offline(&asha, &ravi, [true, true]);
-    // Two joined devices go offline together, so a joined device carries and is carried only beside an `init` device.
+    // Devices enrolled with `hundi join` share one uplink and go offline together. Relaying through
+    // the other device can therefore be tested only if one of them used `hundi init`.
     if !matches!(devices, [(_, Join), (_, Join)]) {
         for online in [[true, false], [false, true]] {
             settles_after_paying_offline(&asha, &ravi, online);
@@ -134,7 +137,8 @@ fn settles_on_every_route(gateway: Release, devices: [(Release, Enrolment); 2]) 
     assert_eq!(bank.command(&["audit"])["ok"], true);
 }
 
-/// The devices pay each other offline. Then those that are `online` reach their gateway, and carry for the other.
+/// Makes two offline devices pay each other. The devices marked `online` then connect to their
+/// gateway and relay for the other, and both payments must settle.
 fn settles_after_paying_offline(first: &Device, second: &Device, online: [bool; 2]) {
     println!("paid offline; then online: {online:?}");
     meet(first, second, [false, false]);
@@ -144,7 +148,8 @@ fn settles_after_paying_offline(first: &Device, second: &Device, online: [bool; 
     expect_all(&payments, "settled");
 }
 
-/// The shops are enrolled after the freezes, so they must learn them by synchronising. They are offline when they are paid.
+/// Asserts that offline shops on the previous release refuse a frozen payer. The shops are enrolled
+/// after the freezes, so they must learn of them by synchronising.
 fn old_shops_refuse_a_frozen_payer(shop_flags: &[&str], others_frozen: u64) {
     let root = tempfile::tempdir().unwrap();
     let bank = Bank::create(root.path(), Current);
@@ -161,7 +166,8 @@ fn old_shops_refuse_a_frozen_payer(shop_flags: &[&str], others_frozen: u64) {
         shop.disconnect();
         shop
     });
-    // A device that has learnt of its own freeze signs nothing, so it signs before it meets the shops.
+    // A device that knows it is frozen signs nothing, so sign the payments before connecting to the
+    // shops.
     let payments = shops.each_ref().map(|shop| stolen.pay(shop));
     stolen.connect(false, &shops.each_ref());
     shops.iter().for_each(|shop| shop.connect(false, &[&stolen]));
@@ -170,7 +176,8 @@ fn old_shops_refuse_a_frozen_payer(shop_flags: &[&str], others_frozen: u64) {
     }
 }
 
-/// Each has an unexpired grant, so its freeze still matters to shops.
+/// Freezes `count` new devices. Each has an unexpired spending grant, so its freeze is still
+/// relevant to shops.
 fn freeze_other_phones(bank: &Bank, count: u64) {
     let account = bank.open_account("Others");
     for number in 0..count {
@@ -184,7 +191,7 @@ fn freeze_other_phones(bank: &Bank, count: u64) {
     }
 }
 
-/// Links two devices to each other, and to their gateway only those that are `online`.
+/// Connects two devices to each other, and those marked `online` to their gateway too.
 fn meet(first: &Device, second: &Device, online: [bool; 2]) {
     first.disconnect();
     second.disconnect();

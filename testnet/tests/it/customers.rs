@@ -1,4 +1,4 @@
-//! Customers without a wallet, on the page of the bank's counter.
+//! Browser tests of the customer portal, which customers can use without a wallet.
 
 use crate::clerks::{SCREEN, clerk, family, follow};
 use crate::phones::{ask, keep};
@@ -42,10 +42,11 @@ fn somebody_without_a_wallet_pays_the_code_that_a_shop_shows() {
     asha.sees("lunch").unwrap();
     asha.press("Pay ₹70 to Ravi's Tea").unwrap();
     asha.sees("They have it now").unwrap();
-    // No phone has paid, and the shop's phone says so all the same.
+    // The shop's wallet shows the payment, although it came from the portal and not from a phone.
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
-    // One sale is paid once, also by whoever forgot that, or has loaded the page again.
+    // The same request cannot be paid twice, whether the customer reloads the page or enters the
+    // link again.
     asha.go(&format!("{page}#/pay")).unwrap();
     asha.run("location.reload()").unwrap();
     asha.sees("They have it now").unwrap();
@@ -61,7 +62,8 @@ fn somebody_without_a_wallet_pays_the_code_that_a_shop_shows() {
     assert_eq!(paid["payments"].as_array().unwrap().len(), 1, "{paid}");
 }
 
-/// What a selector finds is not under the buttons that stay in view at the end of a page.
+/// Returns whether the element matching `selector` is visible, and not covered by the sticky
+/// buttons at the bottom of the page.
 fn is_seen(window: &Window<'_>, selector: &str) -> bool {
     let script = format!(
         "const text = document.querySelector({selector:?});
@@ -103,7 +105,7 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
         keep(&lakshmi, &format!("guardian-wrong-{dark}"));
         assert!(is_seen(&lakshmi, "#day_max-more"));
         if !dark {
-            // The sum is still wrong, and not saved; payments are stopped all the same.
+            // Blocking payments works even though the amount field is still invalid and unsaved.
             lakshmi.press("भुगतान रोकें").unwrap();
             lakshmi.sees("भुगतान फिर चालू करें").unwrap();
         }
@@ -130,7 +132,7 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
         clerk.sees("The guardian has blocked payments").unwrap();
         shown("guardian-limit");
 
-        // "I have paid for the tea, and it says 4f2a and so on." "This is Laxmi."
+        // Staff search by a payment reference typed in groups, and by a variant spelling of a name.
         clerk.write("input[type=search]", &"4f2a ".repeat(8)).unwrap();
         clerk.press("₹12.50").unwrap();
         clerk.sees("Payment of ₹12.50").unwrap();
@@ -160,7 +162,7 @@ fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
         bank.client().post("/v1/holders", &holder).unwrap()
     };
     log_in(&purse, "+91 98765 43210");
-    // The last link is good.
+    // Only the most recent login link is valid.
     let link = log_in(&open("Savings for the school of both children"), "+91 98765 43210");
     log_in(&open("Ravi's Dairy"), "+91 98765 43211");
     let asha = driver.open(PHONE, true).unwrap();
@@ -194,7 +196,7 @@ fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
     follow(&asha, "Keep them for next time");
     asha.press("Save").unwrap();
     asha.sees("People you pay again").unwrap();
-    // An address that was cut in the middle of a letter names nobody.
+    // A URL truncated inside a UTF-8 character must not select a payee.
     asha.run("location.hash = '#/pay/%E0%A4'").unwrap();
     asha.write("#who", "dairy").unwrap();
     keep(&asha, "counter-names");
@@ -213,7 +215,8 @@ fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
     asha.until(is_saved, "a file").unwrap();
 }
 
-/// Somebody with money on an account, who logs in by that number: the account, the number that paths have, and the bank's link.
+/// Creates a funded account with a login for `phone`. Returns the account ID, the holder ID and the
+/// link for setting a password.
 fn customer(bank: &Counter, name: &str, phone: &str, minor: u64) -> [String; 3] {
     let account = json!({ "name": name, "currency": "INR" });
     let opened: Value = bank.client().post("/v1/accounts", &account).unwrap();
@@ -225,7 +228,7 @@ fn customer(bank: &Counter, name: &str, phone: &str, minor: u64) -> [String; 3] 
     [&opened["account"], &login["holder"], &login["url"]].map(|it| it.as_str().unwrap().to_owned())
 }
 
-/// Chooses a password by the bank's link, and is logged in.
+/// Opens the bank's link, sets a password and waits until the customer is logged in.
 fn enter(window: &Window<'_>, link: &str) {
     window.go(link).unwrap();
     window.write("#password", "correct horse battery").unwrap();
@@ -259,7 +262,8 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     window.press("Continue").unwrap();
     window.sees("Pay ₹44 to Ravi's Dairy").unwrap();
 
-    // This tab hears of nothing, and pays with the money of whoever it is about.
+    // Block this tab's events so that it misses the other tab's login. It must still pay from the
+    // account that it displays.
     window.run("window.isDeaf = true").unwrap();
     window.switch(&mothers).unwrap();
     enter(&window, &lakshmi);
@@ -268,7 +272,7 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     window.sees("They have it now").unwrap();
     assert_eq!([balance(&bank, &purse), balance(&bank, &savings)], [425_600, 900_000]);
 
-    // Loaded again, it says so before it shows anything of anybody.
+    // After a reload, the tab reports the other login before it shows any account data.
     window.run("location.reload()").unwrap();
     window.sees("Lakshmi Devi has logged in").unwrap();
     keep(&window, "counter-other");
@@ -277,7 +281,7 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     window.write("#phone", "98765 43211").unwrap();
     window.write("#password", "correct horse battery").unwrap();
     window.press("Log in").unwrap();
-    // What she had sent is still hers.
+    // After logging in again, Anjali still sees the payment that she sent.
     window.sees("They have it now").unwrap();
     window.run("location.hash = '#/'").unwrap();
     window.sees("₹4,256").unwrap();
@@ -285,7 +289,7 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     window.sees("Anjali Devi has logged in").unwrap();
     window.press("Go on as Anjali Devi").unwrap();
     window.sees("₹4,256").unwrap();
-    // Whoever is logged out everywhere is so in each tab.
+    // Logging out in one tab logs out every tab.
     window.run("location.hash = '#/me'").unwrap();
     window.press("Log out").unwrap();
     window.switch(&childs).unwrap();
@@ -327,11 +331,11 @@ fn a_guardian_and_a_child_read_what_holds() {
     write("400");
     guardian.press("Save").unwrap();
     guardian.sees("Saved").unwrap();
-    // Whatever button is pressed, what stands on the page holds.
+    // Every button also saves the values in the form.
     write("900");
     guardian.press("Stop payments").unwrap();
     shows("900", true);
-    // Stopping does not wait for a sum that nobody can read.
+    // An invalid amount does not prevent blocking payments.
     guardian.press("Allow payments again").unwrap();
     shows("900", false);
     write("9.5");
@@ -344,7 +348,7 @@ fn a_guardian_and_a_child_read_what_holds() {
     guardian.press("Save").unwrap();
     guardian.sees("Saved").unwrap();
     keep(&guardian, "guardian-stopped");
-    // Nor does a tab that is behind take back what another one has saved.
+    // A stale tab must not overwrite what another tab has saved.
     let [first, _second] = guardian.tab().unwrap();
     guardian.go(&format!("http://{}/counter", bank.people().unwrap())).unwrap();
     guardian.sees("You look after").unwrap();
@@ -363,7 +367,7 @@ fn a_guardian_and_a_child_read_what_holds() {
     shows("400", false);
 
     let ward = driver.open((390, 844), true).unwrap();
-    // It is another day there than at the bank for most of the time.
+    // Use a time zone whose date differs from the bank's for most of the day.
     ward.command("Emulation.setTimezoneOverride", &json!({ "timezoneId": "Pacific/Pago_Pago" }))
         .unwrap();
     enter(&ward, &anjali);
@@ -387,7 +391,7 @@ fn a_guardian_and_a_child_read_what_holds() {
     ward.run("location.hash = '#/'").unwrap();
     ward.sees("Anjali Kumari").unwrap();
 
-    // One payment has one time, and that is the bank's.
+    // The list and the detail page show the same time for a payment, in the bank's time zone.
     ward.run("location.hash = '#/moved'").unwrap();
     ward.sees("Ravi's Dairy").unwrap();
     let list = ward.text().unwrap();

@@ -1,6 +1,5 @@
-//! Sessions over streams of any grain: frames cut into writes of 20 bytes, as a small radio takes
-//! them, of 200, and of 64 KiB. Few bytes are under way at any moment, and a side that has still to
-//! send does not read.
+//! Tests sync sessions over byte streams with writes of 20 bytes (a small radio), 200 bytes and 64
+//! KiB. The send window is small, and a side whose window is full does not read.
 
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
@@ -25,7 +24,7 @@ impl Node {
         Self { replica: Replica::new(network.clone()), shelf: BTreeMap::new() }
     }
 
-    /// Takes an item as a driver does; whether it was news.
+    /// Verifies, applies and stores an item, as a real node does. Returns whether the item was new.
     fn take(&mut self, bytes: &[u8]) -> bool {
         let item = Item::decode(&self.replica.network(), bytes).unwrap();
         let item = self.replica.trust().verify(item).unwrap();
@@ -40,28 +39,29 @@ impl Node {
     }
 }
 
-/// One end of the link.
+/// One side of the simulated link.
 struct End {
     node: Node,
     session: Session,
-    /// What the session has said and what has not been framed.
+    /// Session outputs that have not been processed yet.
     outs: VecDeque<Out>,
-    /// Bytes of frames on their way to the other end.
+    /// Encoded frames waiting to be written to the peer.
     queue: VecDeque<u8>,
-    /// What the other end's bytes go into.
+    /// Frame decoder for the bytes received from the peer.
     decoder: Decoder,
     done: Option<bool>,
     new_items: usize,
     told: Told,
 }
 
-/// What one end has put on the link.
+/// Statistics on one endpoint's writes.
 #[derive(Default)]
 struct Told {
-    /// Writes of exactly the size, and shorter ones, each behind everything that was to be said.
+    /// Number of full-size writes. `short` counts the smaller ones, which may occur only when no
+    /// output is pending.
     full: usize,
     short: usize,
-    /// Times when there was nothing left to say.
+    /// Number of times that the pending outputs were drained.
     pauses: usize,
     queue_max: usize,
     frame_max: usize,
@@ -85,14 +85,15 @@ impl End {
         }
     }
 
-    /// Carries out what the session asks for, and frames messages as long as there is room.
+    /// Processes the session's outputs, encoding messages as frames until `window` bytes are
+    /// queued.
     fn say(&mut self, window: usize) {
         let had = !self.outs.is_empty();
         while self.queue.len() < window {
             let message = match self.outs.pop_front() {
                 None => break,
                 Some(Out::Send(message)) => message,
-                // Read only now that there is room for it.
+                // Load the item only once the window has room for it.
                 Some(Out::SendItem(key)) => {
                     [&[TAG_ITEM][..], &self.node.shelf.item(&key).unwrap()].concat()
                 }
@@ -114,7 +115,7 @@ impl End {
         self.told.pauses += usize::from(had && self.outs.is_empty());
     }
 
-    /// The next write: exactly `piece` bytes, or all that is left if nothing follows.
+    /// Dequeues the next write: exactly `piece` bytes, or fewer if no more output is pending.
     fn write(&mut self, piece: usize) -> Vec<u8> {
         let bytes: Vec<u8> = self.queue.drain(..piece.min(self.queue.len())).collect();
         if bytes.len() == piece {
@@ -142,8 +143,8 @@ impl End {
     }
 }
 
-/// Runs a session over writes of `piece` bytes with `window` bytes under way at most, and returns
-/// both ends when neither has anything left to say.
+/// Runs a sync session with writes of `piece` bytes and a send window of `window` bytes. Returns
+/// both endpoints once neither can make progress.
 fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) -> [End; 2] {
     let [first, second] = nodes;
     let mut ends =
@@ -152,7 +153,7 @@ fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) 
         let mut moved = false;
         for side in [0, 1] {
             ends.iter_mut().for_each(|end| end.say(window));
-            // Who has a full window to send does not read.
+            // A side whose send window is full does not read.
             if ends[side].queue.is_empty() || ends[1 - side].queue.len() >= window {
                 continue;
             }
@@ -166,7 +167,8 @@ fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) 
     }
 }
 
-/// Two nodes that differ in `authors`, and how many items each lacks.
+/// Returns two nodes whose logs differ for `authors` authors, and the number of items that each
+/// node lacks.
 fn nodes(authors: usize) -> ([Node; 2], [usize; 2]) {
     let world = World::new(3, 1_000, Shape { enrolled: true, entries: 2 }).unwrap();
     let mut dice = ChaCha8Rng::seed_from_u64(3);

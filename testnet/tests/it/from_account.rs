@@ -1,5 +1,5 @@
-//! What a phone does with its account at the bank: it opens the counter by its own key, and pays from the balance what is above its
-//! limit.
+//! Browser tests of the wallet's use of its bank account: logging in to the customer portal with
+//! the device key, and paying online when an amount exceeds the offline limit.
 
 use crate::phones::{ask, edit_page_file, keep};
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -22,7 +22,7 @@ fn scan(payer: &Window<'_>, code: &Path) {
     payer.write("input[type=file]", code.to_str().unwrap()).unwrap();
 }
 
-/// What the accounts of that name hold at the bank, with what is set aside for phones.
+/// Returns the total of the accounts with this name, including money reserved for offline use.
 fn held(bank: &Counter, name: &str) -> u64 {
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let rows = accounts["accounts"].as_array().unwrap().iter().filter(|row| row["name"] == name);
@@ -31,7 +31,8 @@ fn held(bank: &Counter, name: &str) -> u64 {
         .sum()
 }
 
-/// Invites somebody who has a road of their own.
+/// Enrols a customer whose phone connects through the proxy `road`, so that a test can take it
+/// offline.
 fn welcome_by<'d>(bank: &Counter, driver: &'d Driver, name: &str, road: &Road) -> Window<'d> {
     let phone = driver.open_by(PHONE, road).unwrap();
     bank.invite(&phone, name).unwrap();
@@ -55,11 +56,12 @@ fn a_phone_opens_the_counter_by_its_own_key() {
     keep(&asha, "counter-by-key");
     let told = "return [location.pathname, location.search, location.hash, sessionStorage.getItem('counter.login')]";
     assert_eq!(asha.run(told).unwrap(), json!(["/counter", "", "", null]));
-    // Back to the wallet, in which nothing has changed.
+    // Return to the wallet, which must be unchanged.
     asha.run("document.querySelector('a.back').click()").unwrap();
     asha.sees("₹1,000 until").unwrap();
 
-    // Without a network it says so, before and after the account was read.
+    // When offline, the wallet reports that the bank is unreachable, whether or not the account had
+    // already loaded.
     open_account(&asha);
     asha.sees("Open it at your bank").unwrap();
     road.close();
@@ -71,7 +73,7 @@ fn a_phone_opens_the_counter_by_its_own_key() {
     asha.press("Back").unwrap();
     road.reopen();
 
-    // Somebody whose login the bank has ended is told what to do.
+    // If the bank has revoked the login, the wallet explains this and offers a password login.
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let login = json!({ "account": accounts["accounts"][0]["account"], "phone": "+91 98765 43210", "tier": 1 });
     let added: Value = bank.client().post("/v1/holders", &login).unwrap();
@@ -114,7 +116,7 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     let asha = bank.welcome(&driver, "Asha", true).unwrap();
     let code = bank.dir().join("code.png");
 
-    // More than there is: it says how much there is.
+    // For an amount above the total balance, the wallet shows the available balance.
     ask(&ravi, "5001", "rice", &code);
     scan(&asha, &code);
     asha.sees("You have ₹5,000. That is not enough").unwrap();
@@ -122,7 +124,7 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.press("Not now").unwrap();
     ravi.press("Cancel").unwrap();
 
-    // Without a network nobody reads of money that cannot be paid.
+    // When offline, the wallet shows only the offline limit, not the account balance.
     ask(&asha, "2000", "rice", &code);
     ravi.sees("You have ₹5,000").unwrap();
     road.close();
@@ -137,7 +139,7 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     scan(&asha, &code);
     asha.sees("Your bank pays it").unwrap();
     keep(&asha, "above-limit-dark");
-    // The shop has no network now: it hears of it later.
+    // The shop is offline during the payment, and learns of it after reconnecting.
     road.close();
     asha.press("Pay ₹2,000 from your account").unwrap();
     asha.sees("●●●").unwrap();
@@ -148,7 +150,8 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     ravi.press("Next customer").unwrap();
     asha.press("Done").unwrap();
 
-    // It stands among all payments, once, also without the bank; and the code is paid for good.
+    // The history lists the payment once, also after a reload, and the same QR code cannot be paid
+    // again.
     asha.press("All payments").unwrap();
     let rows = "return document.querySelectorAll('.list li').length";
     asha.sees("− ₹2,000").unwrap();
@@ -167,7 +170,8 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.sees("They have it now").unwrap();
     assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
 
-    // The bank cannot know of a sale that is cancelled without a network: the shop is told, and gives the money back.
+    // A sale that the shop cancels offline can still be paid at the bank. The shop is then
+    // notified, and refunds it.
     asha.press("Done").unwrap();
     road.close();
     ask(&ravi, "1500", "rice", &code);
@@ -183,7 +187,7 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
 }
 
-/// Asks as often as answers are lost, unless the bank has told it by itself.
+/// Presses "Ask again" until the payment is confirmed, by a retry or by an update from the bank.
 fn ask_again(payer: &Window<'_>) {
     const ASK: &str = "[...document.querySelectorAll('button')].find((it) => it.textContent === 'Ask again')?.click()";
     let is_paid = || {
@@ -193,7 +197,8 @@ fn ask_again(payer: &Window<'_>) {
     payer.until(is_paid, "an answer").unwrap();
 }
 
-/// A bank whose phones also run that script on their device's thread, and the folder of its page.
+/// Starts a bank whose wallet runs `script` in its web worker. Also returns the directory of the
+/// modified wallet.
 fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
@@ -203,8 +208,9 @@ fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
     (bank, page)
 }
 
-/// Of 50, 20 and 20 are set aside and 10 are on the account. An order of 30 is cut at every step; one of 29 meets a gateway of an
-/// earlier release; one of 50 nothing at all.
+/// Each payer has ₹50: two offline grants of ₹20, and ₹10 in the account. The payment of ₹30 loses
+/// every request and response once, the payment of ₹29 gets an older gateway's response, and the
+/// payment of ₹50 has no faults.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn who_has_50_pays_any_sum_up_to_it_once() {
@@ -249,7 +255,8 @@ fn who_has_50_pays_any_sum_up_to_it_once() {
     assert_eq!(held(&bank, "Ravi's Tea"), 510_900);
 }
 
-/// The bank's answers to two payments are lost on the way: the sale of a shop, and the code on its wall.
+/// Drops the bank's first response to each of two payments: one for a shop's sale, and one for its
+/// printed QR code.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn a_lost_answer_makes_nobody_pay_twice() {
@@ -271,7 +278,8 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     ask(&ravi, "1200", "rice", &code);
     scan(&asha, &code);
     asha.press("Pay ₹1,200 from your account").unwrap();
-    // The bank's list has a sale in a moment.
+    // The payment may be confirmed without a retry, because the bank's payment list soon includes
+    // the sale.
     let is_over =
         || Ok(["Not confirmed yet", "●●●"].iter().any(|it| asha.text().unwrap().contains(it)));
     asha.until(is_over, "a lost answer").unwrap();
@@ -289,7 +297,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     asha.press("Pay ₹1,100 from your account").unwrap();
     asha.sees("Not confirmed yet").unwrap();
     keep(&asha, "no-answer");
-    // The page is closed, and the same code scanned again.
+    // Reload the page and scan the same QR code again.
     asha.run("location.reload()").unwrap();
     asha.sees("not confirmed yet").unwrap();
     keep(&asha, "no-answer-home");
@@ -302,7 +310,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     assert_eq!([held(&bank, "Ravi's Tea"), held(&bank, "Asha")], [730_000, 270_000]);
 }
 
-/// The bank's own words are shown where it refuses, and nothing is paid.
+/// When the bank refuses a payment, the wallet shows the bank's reason and no money moves.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn who_may_not_pay_so_much_is_told_why() {

@@ -1,5 +1,6 @@
-//! A bank whose disk others have filled: its gateway says so although nobody writes, answers questions, and goes on by
-//! itself when there is room. Needs root and loop devices.
+//! Tests a gateway whose disk another program has filled. The gateway must report this even when
+//! idle, keep serving reads, and recover by itself once there is space. Needs root and loop
+//! devices.
 
 use crate::until;
 use hundi_testnet::town::answers::{Account, Request, Signed};
@@ -13,7 +14,7 @@ use std::os::unix::fs::{DirBuilderExt, symlink};
 
 const TOWN: Place = Place::At("town");
 
-/// The stores that take nothing, as `/ready` names them.
+/// Returns the stores that the health check reports as not writable.
 fn missing(world: &World) -> Value {
     world.gateway.client().get::<Value>("/health/detailed").unwrap()["missing"].clone()
 }
@@ -30,7 +31,7 @@ fn pay(world: &World) {
 fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 512 << 20).unwrap();
-    // Nobody else is on it.
+    // Put only the bank's directory on the test disk.
     let bank = disk.root().join("bank");
     DirBuilder::new().mode(0o700).create(&bank).unwrap();
     symlink(&bank, dir.path().join("bank")).unwrap();

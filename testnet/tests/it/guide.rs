@@ -1,4 +1,5 @@
-//! The commands of the two guides, in their order, with real programs: a bank, and two of its customers.
+//! Runs the shell commands from the operator and user guides in order, against a real gateway and
+//! two devices.
 
 use crate::until;
 use hundi_testnet::town::answers::Balance;
@@ -11,8 +12,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Instant;
 
-/// What needs more than a bank and two phones: other banks, a review, a database, an HSM, a page, a radio. Of these
-/// the programs are only asked whether they know every word.
+/// Prefixes of commands that need more than one bank and two devices, such as other banks, a
+/// review, a database, an HSM, a web page or a radio. These run with `--help`, which only checks
+/// that their arguments parse.
 const ELSEWHERE: [&str; 21] = [
     "hundi-gateway account close",
     "hundi-gateway root",
@@ -37,10 +39,11 @@ const ELSEWHERE: [&str; 21] = [
     "hundi import",
 ];
 
-/// What the shop does; all else of the users' guide the customer does.
+/// Prefixes of the commands that run on the shop's device. The other `hundi` commands run on the
+/// customer's.
 const SHOP: [&str; 3] = ["hundi request", "hundi refund", "hundi close"];
 
-/// The lines of a guide's blocks that begin with one of our programs.
+/// Returns the `hundi` and `hundi-gateway` command lines in a guide's shell blocks.
 fn commands(guide: &str) -> Vec<String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(guide);
     let text = std::fs::read_to_string(path).unwrap().replace("\\\n", " ");
@@ -52,7 +55,7 @@ fn commands(guide: &str) -> Vec<String> {
 struct Village {
     dir: PathBuf,
     binaries: Binaries,
-    /// What stands for something in the guides, and what it is here.
+    /// Maps the guides' placeholders, such as `ACCOUNT`, to their values in this run.
     known: BTreeMap<&'static str, String>,
 }
 
@@ -66,7 +69,8 @@ impl Village {
         command.env("HUNDI_DIR", self.dir.join(device)).output().unwrap()
     }
 
-    /// Does what a line says, and remembers what it tells.
+    /// Runs one command line with its placeholders filled in, and records new placeholder values
+    /// from its output.
     fn follow(&mut self, line: &str) {
         let mut typed = line.to_owned();
         for (name, is) in &self.known {
@@ -90,7 +94,7 @@ impl Village {
             _ if line.starts_with("hundi pay") => {
                 let id = out.lines().nth(1).unwrap().to_owned();
                 let until = Instant::now() + PATIENCE;
-                // It may reach the shop by way of the bank.
+                // Wait for the shop to receive the payment, which may arrive through the bank.
                 let is_there = || {
                     let said = self.run("hundi history", "ravi").stdout;
                     String::from_utf8(said).unwrap().contains(&id)
@@ -149,14 +153,15 @@ fn the_guides_commands_do_what_they_say() {
     ];
     let mut counter = pages.map(commands).concat();
     assert!(counter.len() > 40);
-    // Customers pay once they have a limit, and before the bank's staff stop one.
+    // Insert the user guide's commands after the customers get a limit, and before the bank freezes
+    // one of them.
     let single = counter.iter().position(|it| it.contains("grant issue")).unwrap();
     counter.splice(single..single, commands("guides/laptops.md"));
     let holds =
         |phone: &Process| phone.client().get::<Balance>("/v1/balance").unwrap().granted_minor > 0;
     for (at, line) in counter.iter().enumerate() {
         if at == single {
-            // The mesh brings them what the bank has granted.
+            // Wait for the spending grants to reach the devices over the mesh.
             until("both phones hold a limit", || phones.iter().all(holds));
         }
         village.follow(line);

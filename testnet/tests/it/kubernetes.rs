@@ -1,5 +1,6 @@
-//! The Kubernetes manifest is valid, and its pods work as far as that shows without a cluster: the test takes the
-//! kubelet's part, with directories for volumes and free ports, against the real gateway and PostgreSQL.
+//! Validates the Kubernetes manifest and runs its pods without a cluster. The test acts as the
+//! kubelet, with directories as volumes and free local ports, and uses the real gateway and
+//! PostgreSQL.
 
 use crate::until;
 use hundi_testnet::town::paths::{self, Binaries};
@@ -64,7 +65,7 @@ fn named<'a>(items: &'a Value, name: &Value) -> &'a Value {
     found.unwrap_or_else(|| panic!("no {name} in {items}"))
 }
 
-/// The variables that the images set.
+/// Returns the environment variables that the Dockerfiles set.
 fn image_variables() -> Variables {
     let images = IMAGES.concat().replace("\\\n", " ");
     let lines = images.lines().filter_map(|line| line.strip_prefix("ENV "));
@@ -72,7 +73,7 @@ fn image_variables() -> Variables {
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// A container's environment, where `store` holds the secret `hundi-store`.
+/// Returns a container's environment. `store` holds the values of the secret `hundi-store`.
 fn environment(resources: &[Value], container: &Value, store: &Value) -> Variables {
     let mut variables = image_variables();
     let settings = of_kind(resources, "ConfigMap")[0];
@@ -89,7 +90,8 @@ fn environment(resources: &[Value], container: &Value, store: &Value) -> Variabl
     variables
 }
 
-/// The listener setting behind a named port, which must be reachable from outside the pod.
+/// Returns the listener variable that matches a named container port. Panics unless it binds
+/// `0.0.0.0`.
 fn listener(container: &Value, variables: &Variables, port: &Value) -> &'static str {
     let address = format!("0.0.0.0:{}", named(&container["ports"], port)["containerPort"]);
     let found = LISTENERS.into_iter().find(|it| variables[*it] == address);
@@ -176,7 +178,8 @@ struct Pod<'a> {
     spec: &'a Value,
     store: &'a Value,
     dir: PathBuf,
-    /// Replaces the listeners' addresses and the image's wallet.
+    /// Environment overrides for running locally: the listener addresses and the wallet's
+    /// directory.
     local: Variables,
 }
 
@@ -205,7 +208,8 @@ impl Pod<'_> {
         }
     }
 
-    /// A command in `container`, with its environment and with its mounts' paths replaced.
+    /// Builds a command with `container`'s environment, mapping its mount paths to local
+    /// directories.
     fn command(&self, container: &Value, words: &[&str]) -> Command {
         let here = |value: &str| {
             // The marker keeps one mount's replacement from matching another mount's path.
@@ -316,7 +320,8 @@ fn the_pods_migrate_become_ready_and_survive_replacement() {
     let set = &of_kind(&resources, "StatefulSet")[0]["spec"];
     assert_eq!(set["volumeClaimTemplates"][0]["metadata"]["name"], "state");
     let pod = |number: u64| {
-        // An address of its own, so that no other test takes a port while the pod is down.
+        // Give each pod its own loopback address, so that no other test takes its ports while it is
+        // down.
         let pid = std::process::id().to_be_bytes();
         let host = format!("127.{}.{}.{}", 200 + number, pid[2], pid[3].clamp(1, 254));
         let free = LISTENERS.map(|name| (name, TcpListener::bind((&*host, 0)).unwrap()));
@@ -342,7 +347,7 @@ fn the_pods_migrate_become_ready_and_survive_replacement() {
     let account = text(&opened["account"]);
     pods[1].exec(&["account", "fund", account, "12.5"]);
 
-    // A rolling restart, which also brings a rotated key.
+    // Rotate a key, and roll it out with a rolling restart.
     let _rotated: Value = run_json(&program, &bank, &["key", "rotate", "settle"]).unwrap();
     for at in (0..pods.len()).rev() {
         terminate(&pods[at], running.remove(at));

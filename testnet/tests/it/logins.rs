@@ -1,4 +1,5 @@
-//! Passkeys in a real browser, with a device that shows a finger: a customer at the counter, and a member of staff at the desk.
+//! Browser test of passkeys with a virtual authenticator, in the customer portal and the back
+//! office. Also covers API keys.
 
 use crate::clerks::follow;
 use crate::phones::keep;
@@ -7,7 +8,7 @@ use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::town::world::own_address;
 use serde_json::{Value, json};
 
-/// Chooses a password by a link, and adds a passkey where `keys` leads.
+/// Sets a password through `link`, calls `keys` to open the passkey page, and registers a passkey.
 fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Window<'_>)) {
     window.own_passkeys().unwrap();
     window.go(link["url"].as_str().unwrap()).unwrap();
@@ -15,7 +16,7 @@ fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Windo
     window.press(choose).unwrap();
     keys(window);
     window.sees("Device name").unwrap();
-    // While the list of passkeys is on its way, the button does nothing.
+    // The button is disabled while the list of passkeys loads.
     let form = "main form:not(:has([type=password]))";
     let is_ready = &format!(
         "return document.querySelector('{form} [aria-disabled]').ariaDisabled === 'false'"
@@ -24,13 +25,13 @@ fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Windo
     window.write(&format!("{form} input"), "My phone").unwrap();
     window.press("Add a passkey").unwrap();
     window.sees("My phone").unwrap();
-    // It makes no second one.
+    // A second passkey on the same device is refused.
     window.write(&format!("{form} input"), "Again").unwrap();
     window.press("Add a passkey").unwrap();
     window.sees("This device already has a passkey").unwrap();
 }
 
-/// What logs a program in.
+/// Creates an API key in the portal, checks that it authenticates, and revokes it.
 fn make_and_end_a_key(asha: &Window<'_>) {
     asha.run("location.hash = '#/me'; window.confirm = () => true").unwrap();
     follow(asha, "API keys");
@@ -54,7 +55,7 @@ fn make_and_end_a_key(asha: &Window<'_>) {
 #[ignore = "browser: needs chromium, page"]
 fn a_customer_and_a_clerk_log_in_by_a_finger() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
-    // Browsers keep passkeys for names alone.
+    // WebAuthn needs a host name, not an IP address.
     let api = own_address();
     let [people, desk] =
         [bank.people().unwrap(), api].map(|it| format!("http://localhost:{}", it.port()));
@@ -89,7 +90,7 @@ fn a_customer_and_a_clerk_log_in_by_a_finger() {
         meera.sees("Meera Iyer").unwrap();
         meera.run("location.hash = '#/me'").unwrap();
     });
-    // The page is scrolled to its passkeys, and the button lies under the bar at its top.
+    // Scroll to the top: at the passkey section, the header bar covers the "Log out" button.
     meera.run("scrollTo(0, 0)").unwrap();
     meera.press("Log out").unwrap();
     meera.press("Log in with a passkey").unwrap();

@@ -1,6 +1,6 @@
-//! Tests of the benches, of sessions over streams of any grain, of one side of a session for other
-//! implementations, and of whole networks of real processes: chaos, power cuts of both stores, the
-//! database server to throw away, and what earlier releases have stored.
+//! Integration tests for the whole system: the simulator, benchmarks and sync sessions; the wallet,
+//! customer portal and back office in real browsers; and networks of real processes under faults,
+//! on PostgreSQL and with earlier releases.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod accessible;
@@ -36,19 +36,19 @@ mod sync_peer;
 mod till;
 mod unusual;
 
-/// Looks until it holds.
+/// Polls a condition until it is true. Panics on timeout, naming `what`.
 fn until(what: &str, mut look: impl FnMut() -> bool) {
     let (took, _) = hundi_testnet::town::expect::wait_until(|| Ok(look()), |seen| *seen).unwrap();
     assert!(took.is_some(), "never: {what}");
 }
 
-/// A time zone in which it is about noon, so that no day ends during a test.
+/// Returns a time zone in which it is about noon, so that the date does not change during a test.
 fn midday_zone() -> String {
     let hour = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 3_600 % 24;
     format!("Etc/GMT{:+}", hour.cast_signed() - 12)
 }
 
-/// Moves a browser to [`midday_zone`], for a test that reads today's total in a wallet.
+/// Sets the browser's time zone to [`midday_zone`], for tests that read today's total in a wallet.
 fn set_midday_zone(window: &hundi_testnet::harness::browser::Window<'_>) {
     let zone = serde_json::json!({ "timezoneId": midday_zone() });
     window.command("Emulation.setTimezoneOverride", &zone).unwrap();

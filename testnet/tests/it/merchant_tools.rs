@@ -1,4 +1,5 @@
-//! A merchant's tools against a sandbox: the guide's commands, `/docs` and the example shops.
+//! Tests the merchant tooling against a sandbox: the guide's commands, the API explorer at `/docs`
+//! and the example shops.
 
 use crate::phones::keep;
 use hundi_testnet::harness::browser::Driver;
@@ -112,7 +113,7 @@ fn the_merchant_guide_reaches_a_refund_with_verified_webhooks() {
     assert_eq!(blocks.next(), Some("hundi-gateway sandbox\n"));
     let sandbox = Sandbox::start();
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string();
-    // A reader is slower than the receiver's start; the script has to wait for it.
+    // Unlike a person following the guide, the script must wait for the webhook receiver to start.
     let await_receiver = "\nEND\nuntil curl -so /dev/null -d unsigned 127.0.0.1:4242; do kill -0 $!; sleep 0.1; done\n";
     let script = blocks
         .collect::<String>()

@@ -1,5 +1,5 @@
-//! The Debian packages: made of the programs of this build, they install, upgrade and purge cleanly in a root of their own.
-//! Who had keys, money or books there has them afterwards.
+//! Builds the Debian packages from the current binaries, then installs, upgrades and purges them in
+//! a temporary root. Keys, money and the bank's journal must survive.
 
 use crate::until;
 use hundi_testnet::town::answers::{Identity, Request, Signed};
@@ -21,7 +21,8 @@ fn run(command: &mut Command) -> String {
     said
 }
 
-/// `dpkg` with a database of its own. What packages depend on is this machine's.
+/// Runs `dpkg` with its own database under `root`. Dependencies are not checked, because the host
+/// provides them.
 fn dpkg(root: &Path, args: &[&str]) -> String {
     let mut command = Command::new("dpkg");
     command.arg(format!("--root={}", root.display()));
@@ -30,7 +31,7 @@ fn dpkg(root: &Path, args: &[&str]) -> String {
         .args(args))
 }
 
-/// The same package as the next version.
+/// Repacks a package with a higher version number.
 fn next_version(package: &Path) -> PathBuf {
     let (files, next) = (package.with_extension("files"), package.with_extension("next.deb"));
     run(Command::new("dpkg-deb").arg("--raw-extract").args([package, &files]));
@@ -42,7 +43,8 @@ fn next_version(package: &Path) -> PathBuf {
     next
 }
 
-/// What systemd says of a unit in `root`, whose program it looks for there.
+/// Runs `systemd-analyze verify` on a unit installed under `root`, with `ExecStart` pointing there.
+/// Returns the messages that concern hundi.
 fn systemd_says(root: &Path, unit: &str, args: &[&str]) -> String {
     let installed = root.join("usr/lib/systemd").join(unit);
     let text = fs::read_to_string(&installed).unwrap();
@@ -52,7 +54,7 @@ fn systemd_says(root: &Path, unit: &str, args: &[&str]) -> String {
     let program = format!("ExecStart={}/usr/bin/", root.display());
     fs::write(&here, text.replace(start, &program)).unwrap();
     let mut verify = Command::new("systemd-analyze");
-    // Units of this machine may have their own faults.
+    // Ignore warnings about the host's own units.
     let said =
         run(verify.arg("verify").args(args).arg(&here).env("XDG_RUNTIME_DIR", root.join("run")));
     said.lines().filter(|line| line.contains("hundi")).collect()
@@ -68,7 +70,7 @@ fn packages_install_upgrade_and_purge_and_books_stay() {
     let (root, packages) = (dir.path().join("root"), dir.path().join("packages"));
     let mut pack = Command::new("bash");
     pack.args([script, "--programs"]).arg(&programs).arg("--to").arg(&packages);
-    // Nobody downloads these.
+    // Skip compression, because these packages are never distributed.
     run(pack.env("DPKG_DEB_COMPRESSOR_TYPE", "none"));
     fs::create_dir_all(root.join("var/lib/dpkg/info")).unwrap();
     fs::create_dir_all(root.join("var/lib/dpkg/updates")).unwrap();
@@ -95,7 +97,7 @@ fn packages_install_upgrade_and_purge_and_books_stay() {
     assert!(users.contains("hundi-gateway") && users.contains("hundi-box"));
     assert!(root.join("usr/share/hundi-gateway/page/hundi.wasm").is_file());
 
-    // Somebody who has paid, and a bank.
+    // Create data to preserve: a bank, and a device that has made a payment.
     let program = |name: &str| root.join("usr/bin").join(name);
     let binaries = Binaries { hundi: program("hundi"), gateway: program("hundi-gateway") };
     let names = ["Asha", "Ravi"].map(str::to_owned);

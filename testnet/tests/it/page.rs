@@ -1,4 +1,5 @@
-//! The wallet as a page: two people pay each other in real browsers, with real devices and a real bank behind them.
+//! Browser tests of the wallet UI that a device's daemon serves, with real daemons and a real
+//! gateway. Also tests the multi-phone demo page.
 
 use hundi_node::client::{Client, ClientError};
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -10,19 +11,19 @@ use serde_json::{Value, json};
 use std::path::Path;
 use tempfile::TempDir;
 
-/// A small phone.
+/// Screen size of a small phone, in pixels.
 const PHONE: (u32, u32) = (360, 640);
 
 struct Village {
     dir: TempDir,
-    // Devices first: they end before the bank.
+    // Declared first, so that the devices stop before the bank.
     devices: Vec<Process>,
     bank: Process,
     binaries: Binaries,
 }
 
 impl Village {
-    /// A bank and two devices with a limit of 1,000.
+    /// Starts a bank and two devices, each with an offline limit of ₹1,000.
     fn found() -> Self {
         let (dir, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
         let at = |name: &str| dir.path().join(name);
@@ -58,7 +59,7 @@ impl Village {
         let _limited: Value = bank.post("/v1/limits", &limit).unwrap();
     }
 
-    /// Opens a device's page.
+    /// Opens a device's wallet in a new browser window.
     fn open<'d>(&self, driver: &'d Driver, device: usize, dark: bool) -> Window<'d> {
         let window = driver.open(PHONE, dark).unwrap();
         let opened: Value = self.devices[device].client().post("/v1/page", &json!({})).unwrap();
@@ -67,7 +68,7 @@ impl Village {
     }
 }
 
-/// Where `PICTURES` names a folder, what people see is kept there to be looked at.
+/// Saves a screenshot for manual review if the environment variable `PICTURES` names a directory.
 fn keep(window: &Window<'_>, name: &str) {
     if let Some(dir) = std::env::var_os("PICTURES") {
         window.picture(None, &Path::new(&dir).join(format!("{name}.png"))).unwrap();
@@ -90,7 +91,7 @@ fn two_people_pay_each_other_by_code() {
     ravi.sees("₹12.50").unwrap();
     keep(&ravi, "code-dark");
 
-    // What a camera would see: the code as a picture.
+    // Use a screenshot of the QR code in place of a camera.
     let code = village.dir.path().join("code.png");
     ravi.picture(Some(".code"), &code).unwrap();
     asha.press("Pay somebody").unwrap();
@@ -104,7 +105,7 @@ fn two_people_pay_each_other_by_code() {
     asha.sees("●").unwrap();
     keep(&asha, "paid");
 
-    // The bank has settled it, and both see so.
+    // Both wallets show the payment as settled (three filled dots).
     for window in [&asha, &ravi] {
         window.sees("●●●").unwrap();
     }
@@ -184,7 +185,8 @@ fn an_address_is_good_once_and_others_learn_nothing() {
     assert!(detail.contains("amount_mimor"), "{detail}");
 }
 
-/// Presses a button by script: the driver does not find its place in a frame that is shown smaller.
+/// Clicks a button with JavaScript, because WebDriver miscalculates positions inside a scaled
+/// iframe.
 fn tap(window: &Window<'_>, within: &str, what: &str) {
     let what = json!(what);
     let script = format!(
@@ -196,7 +198,7 @@ fn tap(window: &Window<'_>, within: &str, what: &str) {
     window.until(|| Ok(window.run(&script)? == true), &what.to_string()).unwrap();
 }
 
-/// Whether somebody with a screen of that size sees the whole table.
+/// Asserts that the whole demo page fits on a screen of this size.
 fn fits(window: &Window<'_>, (width, height): (u32, u32)) {
     let script = format!(
         "const is_outside = (it) => {{
@@ -223,14 +225,16 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
             window.enter(None).unwrap();
             window.enter(frame).unwrap();
         };
-        // A bank takes its time to stop or start, and a road to close: until then the table says "…".
+        // Toggles the bank or the road link, and waits until the demo stops showing "…" for the
+        // change in progress.
         let flip = |switch: &str| {
             at(None);
             window.run(&format!("document.getElementById('{switch}').click()")).unwrap();
             let is_done = "return document.getElementById('said').textContent === ''";
             window.until(|| Ok(window.run(is_done)? == true), switch).unwrap();
         };
-        // So many lie there, and none is just being opened anew.
+        // Waits until at least `number` phones are shown and none of their iframes is being
+        // replaced.
         let phones = |number: u64| {
             let look = "const now = [...document.querySelectorAll('iframe')];
                 const is_same = now.every((it, at) => it === window.seen?.[at]);
@@ -245,7 +249,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
             tap(&window, &format!("document.querySelectorAll('.phone')[{}]", phone.unwrap()), shop);
             at(phone);
         };
-        // In the order of the page.
+        // Iframe indices, in page order.
         let [ravi, saraswati, meena, copy] = [0, 1, 2, 3].map(Some);
         let ask = |shop, sum: &[&str]| {
             at(shop);
@@ -269,7 +273,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         tap_here("Pay ₹10");
         at(ravi);
         window.sees("from Saraswati").unwrap();
-        // Meena's phone may carry it already.
+        // Meena's phone may already be relaying the payment, so accept either progress mark.
         let marks = ["●○○", "●●○"];
         let is_received = || window.text().map(|text| marks.iter().any(|it| text.contains(it)));
         window.until(is_received, "a payment that the bank has not heard of").unwrap();
@@ -291,7 +295,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         at(None);
         window.sees("Payments settled: 1").unwrap();
 
-        // The same money in two villages. Meena brings that of the hill to the bank.
+        // Double-spend in two villages. Meena then carries the hill village's payment to the bank.
         flip("road");
         window.run("document.querySelectorAll('.copy')[1].click()").unwrap();
         phones(4);

@@ -1,5 +1,6 @@
-//! Phones that are nothing but a page: they join with a paper, pay by way of their bank, and by codes without any network.
-//! Real browsers, a real gateway. They need `hundi-testnet page` first, as `testnet/test.sh` does it.
+//! Tests of the browser-only wallet, with real browsers and a real gateway: joining by invitation,
+//! paying through the bank, and paying offline by QR code. Run `hundi-testnet page` first, as
+//! `testnet/test.sh` does.
 
 mod alerts;
 mod aliases;
@@ -29,14 +30,14 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 
-/// Where `PICTURES` names a folder, what people see is kept there to be looked at.
+/// Saves a screenshot for manual review if the environment variable `PICTURES` names a directory.
 pub(crate) fn keep(window: &Window<'_>, name: &str) {
     if let Some(dir) = std::env::var_os("PICTURES") {
         window.picture(None, &Path::new(&dir).join(format!("people-{name}.png"))).unwrap();
     }
 }
 
-/// Gives a phone the payer's home screen. The harness joins every phone as a seller.
+/// Switches a phone to the payer's home screen. The harness enrols every phone as a seller.
 pub(crate) fn mostly_pays(phone: &Window<'_>) {
     phone.press("More").unwrap();
     phone.sees("What will this phone mostly do?").unwrap();
@@ -45,10 +46,11 @@ pub(crate) fn mostly_pays(phone: &Window<'_>) {
     phone.sees("To a number").unwrap();
 }
 
-/// Types a sum and shows its code; returns the code as a camera sees it.
+/// Requests the amount typed as `keys`, and saves a screenshot of the request's QR code to
+/// `picture`.
 pub(crate) fn ask(payee: &Window<'_>, keys: &str, memo: &str, picture: &Path) {
     payee.sees("Pay somebody").unwrap();
-    // A customer's first screen has no keys.
+    // The payer's home screen has no keypad.
     if payee.run("return document.querySelector('.keys')").unwrap().is_null() {
         payee.press("Get paid").unwrap();
     }
@@ -65,7 +67,7 @@ pub(crate) fn pay(payer: &Window<'_>, picture: &Path, button: &str) {
     payer.press(button).unwrap();
 }
 
-/// What a phone shows as codes, as the text that its owner may send instead.
+/// Presses "Copy it as text" and returns the contents of the QR codes on the screen.
 pub(crate) fn copied(payer: &Window<'_>) -> String {
     let keep = "navigator.clipboard.writeText = async (text) => { window.copied = text; }";
     payer.run(keep).unwrap();
@@ -83,14 +85,16 @@ pub(crate) fn paste(window: &Window<'_>, text: &str) {
     window.run(&script).unwrap();
 }
 
-/// Waits until a phone has the whole page for times without a network, which may take longer than joining.
+/// Waits until the service worker has cached the wallet for offline use, which may take longer than
+/// joining.
 fn keeps_page(phone: &Window<'_>) {
     let is_kept =
         "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it?.active))";
     phone.until(|| Ok(phone.run(is_kept)? == true), "a page that is kept").unwrap();
 }
 
-/// Waits until the tab that is seen has the wallet: what it showed before it slept is there all the time.
+/// Waits until the visible tab has taken over the wallet. The screen cannot show this, because a
+/// suspended tab keeps its old content.
 fn has_wallet(tab: &Window<'_>) {
     let answers = "return import('/page/device.js').then(({ ask }) => ask('/v1/phone')).then(() => true, () => false)";
     tab.until(|| Ok(tab.run(answers)? == true), "a tab with the wallet").unwrap();
@@ -111,7 +115,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
     keep(&ravi, "request");
     asha.press("Pay somebody").unwrap();
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
-    // They have never met: the bank's word is in the code.
+    // The phones have had no contact: the QR code carries the payee's bank-signed name.
     asha.sees("Ravi's Tea").unwrap();
     asha.sees("This name was checked by their bank").unwrap();
     keep(&asha, "confirm");
@@ -123,7 +127,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
     ravi.press("Next customer").unwrap();
     asha.press("Done").unwrap();
 
-    // The bank is gone. Both open their page again, which nothing but the phone has now.
+    // Stop the bank, then reload both wallets from their offline cache.
     [&ravi, &asha].into_iter().for_each(keeps_page);
     bank.close().unwrap();
     for window in [&ravi, &asha] {
@@ -140,13 +144,13 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
     ravi.sees("Checked on this device").unwrap();
     keep(&ravi, "received-offline");
 
-    // The bank is back: both hear that it has paid.
+    // Once the bank is back, both wallets show the payment as settled.
     bank.reopen().unwrap();
     ravi.sees("●●●").unwrap();
     asha.sees("●●●").unwrap();
 }
 
-/// One of the two is enough: whoever has a connection brings the bank's word to the other.
+/// One online phone is enough to settle a payment, whether it is the payer's or the payee's.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn one_of_the_two_phones_has_a_network() {
@@ -161,7 +165,7 @@ fn one_of_the_two_phones_has_a_network() {
     });
     let code = bank.dir().join("code.png");
 
-    // The shop has one: it hands the payment in.
+    // Only the shop is online: it submits the payment to the bank.
     roads[1].close();
     ask(&ravi, "40", "chai", &code);
     pay(&asha, &code, "Pay ₹40");
@@ -177,7 +181,7 @@ fn one_of_the_two_phones_has_a_network() {
     asha.sees("●●●").unwrap();
     asha.press("Back").unwrap();
 
-    // The customer has one: the bank has paid before the shop hears of it.
+    // Only the customer is online: the bank settles before the shop has scanned the payment.
     roads[0].close();
     ravi.sees("No network").unwrap();
     ask(&ravi, "15", "bun", &code);
@@ -190,7 +194,7 @@ fn one_of_the_two_phones_has_a_network() {
     keep(&ravi, "word-of-the-bank");
 }
 
-/// Both phones look through cheap cameras; nothing else is between them.
+/// The phones communicate only by QR codes, through blurred simulated cameras.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn two_cameras_are_all_that_a_payment_needs() {
@@ -236,7 +240,7 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     let unseen = copied(&asha);
     asha.press("Done").unwrap();
 
-    // The shopkeeper's page is closed and opened: it is the same sale.
+    // Reloading the shop's wallet keeps the same sale open.
     ravi.run("location.reload()").unwrap();
     ravi.sees("Hold this to").unwrap();
     ravi.press("Cancel").unwrap();
@@ -255,7 +259,7 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
 
-    // The same code is no second payment.
+    // Scanning the same payment again does not count as a second payment.
     ask(&ravi, "70", "lunch", &code);
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &seen);
@@ -265,7 +269,7 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     ravi.sees("Hold this to").unwrap();
     ravi.press("Cancel").unwrap();
 
-    // The first one turns up after all. The shop is asked, and gives it back.
+    // The first, unscanned payment arrives late. The wallet prompts the shop, which refunds it.
     ravi.press("Pay somebody").unwrap();
     paste(&ravi, &unseen);
     ravi.press("Next customer").unwrap();
@@ -291,7 +295,7 @@ fn a_second_tab_and_a_frozen_one_lose_nothing() {
     let driver = Driver::start().unwrap().full();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let url = ravi.run("return location.href").unwrap();
-    // The wallet goes to the tab that is seen, and back.
+    // The wallet moves to whichever tab is visible.
     let [first, second] = ravi.tab().unwrap();
     ravi.go(url.as_str().unwrap()).unwrap();
     ravi.sees("₹1,000 until").unwrap();
@@ -299,7 +303,7 @@ fn a_second_tab_and_a_frozen_one_lose_nothing() {
     has_wallet(&ravi);
     ravi.sees("₹1,000 until").unwrap();
     ask(&ravi, "5", "bun", &bank.dir().join("bun.png"));
-    // The first one sleeps with its sale open: the second one has the sale.
+    // A sale left open in the suspended first tab appears in the second.
     ravi.switch(&second).unwrap();
     ravi.run("location.reload()").unwrap();
     ravi.sees("Hold this to").unwrap();
@@ -322,11 +326,11 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     old.sees("●●●").unwrap();
     old.press("Done").unwrap();
     ravi.press("Next customer").unwrap();
-    // The code on the shop's wall is paid again and again.
+    // Pay the shop's reusable printed QR code, and save the shop as a payee.
     ravi.press("Get paid").unwrap();
     ravi.press("Make a code for the wall").unwrap();
     ravi.sees("Scan, type the amount, pay").unwrap();
-    // The name comes a moment later, and moves the code.
+    // The name loads later and shifts the QR code, so wait for it before the screenshot.
     ravi.sees("Ravi's Tea").unwrap();
     keep(&ravi, "wall");
     ravi.picture(Some(".code"), &code).unwrap();
@@ -338,14 +342,14 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     keep(&old, "keep");
     old.press("Pay ₹5").unwrap();
     old.sees("●●●").unwrap();
-    // At the counter: another paper for the same account.
+    // The bank issues a second invitation for the same account.
     let invitation = json!({ "account": account, "limit_minor": 50_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
     let new = driver.open(PHONE, false).unwrap();
     new.go(invited["url"].as_str().unwrap()).unwrap();
     bank.confirm(&new, |_| ()).unwrap();
     new.sees("₹500 until").unwrap();
-    // Whom the old one paid again is there, and gets another name.
+    // The payee saved on the old phone appears on the new one, and can be renamed.
     new.press("Pay somebody").unwrap();
     new.press("Saved payees").unwrap();
     new.press("✎").unwrap();
@@ -363,7 +367,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     new.run("window.confirm = () => true").unwrap();
     new.press("until").unwrap();
     new.press("Your account").unwrap();
-    // What the old one has paid is there, and to whom.
+    // The account statement lists the old phone's payments and their payee.
     new.sees("At the counter").unwrap();
     new.sees("Ravi's Tea").unwrap();
     new.sees("− ₹12.50").unwrap();
@@ -371,7 +375,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     new.sees("What it did not pay of ₹982.50 comes back to you by").unwrap();
     keep(&new, "account");
     old.press("Done").unwrap();
-    // The old one hears it, too, and pays nobody any more.
+    // Only the old phone is frozen, and its wallet shows that.
     let frozen: Value = bank.client().get("/v1/limits").unwrap();
     let of = |limit: u64| {
         let rows = frozen["limits"].as_array().unwrap();
@@ -382,7 +386,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     old.press("Your account").unwrap();
     old.sees("This phone was reported lost").unwrap();
 
-    // It is found again: with a new paper it begins anew, with another key.
+    // The old phone is found, and rejoins with a new invitation and a new key.
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
     old.go(invited["url"].as_str().unwrap()).unwrap();
     old.sees("Begin again").unwrap();
@@ -412,7 +416,7 @@ fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
     asha.sees("Another phone").unwrap();
     keep(&asha, "second");
 
-    // The clerk stops the one that came first: whatever it says now is worth nothing.
+    // Staff freeze the phone that joined first, so its confirmation digits are refused.
     let digits = thief.run("return document.querySelector('.digits').textContent").unwrap();
     let rows: Value = bank.client().get("/v1/invitations").unwrap();
     let row = &rows["invitations"][0];
@@ -422,14 +426,14 @@ fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
     let confirmed = bank.client().post::<Value>("/v1/invitations/confirm", &digits);
     let refused = confirmed.unwrap_err().to_string();
     assert!(refused.contains("a phone that is now frozen"), "{refused}");
-    // Another paper for the same account.
+    // The real customer gets a new invitation for the same account.
     let again = json!({ "account": row["account"], "limit_minor": 100_000, "fund_minor": 500_000 });
     let again: Value = bank.client().post("/v1/invitations", &again).unwrap();
     asha.go(again["url"].as_str().unwrap()).unwrap();
     bank.join(&asha, |_| ()).unwrap();
 }
 
-/// The smallest phones, upright and on their side: what is to be pressed is in sight.
+/// The main button is visible without scrolling on the smallest screens, in portrait and landscape.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn the_button_is_in_sight_on_the_smallest_phones() {
@@ -476,12 +480,12 @@ fn what_is_given_back_is_no_income() {
     ravi.sees("Returned").unwrap();
     ravi.press("Done").unwrap();
     ravi.sees("today ₹30").unwrap();
-    // It is money that came, and nothing that was earned.
+    // The customer's history shows the refund, but it does not count as today's income.
     asha.press("All payments").unwrap();
     asha.sees("Returned").unwrap();
     asha.press("Back").unwrap();
     assert!(!asha.text().unwrap().contains("today"), "it counts as earned");
-    // The phone's own "back" stays in the wallet.
+    // The phone's Back button does not leave the wallet.
     asha.press("Pay somebody").unwrap();
     asha.run("history.back()").unwrap();
     asha.sees("₹958 until").unwrap();
@@ -550,8 +554,9 @@ fn a_page_that_is_stopped_a_hundred_times_while_it_pays_forgets_nothing() {
     stop_while_paying(100);
 }
 
-/// Pays one request after another and is stopped in the middle, again and again: whatever the page was told is there
-/// afterwards, each request was paid once, and the bank has seen no contradiction.
+/// Pays a series of requests while reloading the wallet at least `stops` times. Asserts that every
+/// acknowledged payment survives, that no request is paid twice, and that the bank opens no
+/// double-spend case.
 fn stop_while_paying(stops: usize) {
     const PAY: &str = "import('/page/device.js').then(async ({ ask }) => {
         const told = JSON.parse(sessionStorage.told ?? '[]');
@@ -565,7 +570,8 @@ fn stop_while_paying(stops: usize) {
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
-    // A few at a time: a browser ends a script after half a minute, however busy the disk is.
+    // Create requests in small batches: the browser aborts a script after 30 seconds, however slow
+    // the disk is.
     let ask = |first: usize| {
         let ask = format!(
             "return import('/page/device.js').then(async ({{ ask }}) => {{
@@ -581,16 +587,18 @@ fn stop_while_paying(stops: usize) {
     asha.run(&format!("sessionStorage.requests = {requests}")).unwrap();
     let mut told = 0;
     for stop in 0..10 * stops {
-        // A busy machine may have paid nothing by then: it gets more time.
+        // A busy machine may not have completed a payment yet, so allow extra rounds until one
+        // succeeds.
         if stop >= stops && told > 0 {
             break;
         }
         asha.run(PAY).unwrap();
-        // Somewhere in the middle: how far it comes is the machine's matter.
+        // Reload after a varying delay. How many payments complete before it depends on the
+        // machine.
         let longest = 90 * (1 + stop / stops);
         std::thread::sleep(Duration::from_millis(((stop * 37) % longest) as u64));
         asha.run("location.reload()").unwrap();
-        // It begins with the payment at which it was, or with the keypad.
+        // The wallet restarts on either the current payment or the keypad.
         let begins =
             || asha.text().map(|text| ["until", "Done"].iter().any(|it| text.contains(it)));
         asha.until(begins, "a beginning").unwrap();
@@ -610,7 +618,7 @@ fn stop_while_paying(stops: usize) {
     assert_eq!(cases["cases"], json!([]));
 }
 
-/// What somebody sees whose name is long and who has sold all day, and who reads Hindi.
+/// Long names and a day's sales must not overflow the screen horizontally, in Hindi or English.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
@@ -652,7 +660,8 @@ fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
     assert_eq!(asha.run(wide).unwrap(), 0);
 }
 
-/// Edits a file in a copy of the page, and removes its compressed forms, which would be served instead.
+/// Edits a file in a copy of the web wallet, and deletes its precompressed variants, which would
+/// otherwise be served.
 pub(crate) fn edit_page_file(file: &Path, edit: impl FnOnce(String) -> String) {
     std::fs::write(file, edit(std::fs::read_to_string(file).unwrap())).unwrap();
     for suffix in ["gz", "br"] {

@@ -1,5 +1,6 @@
-//! The PostgreSQL server to throw away, the bench's baseline on it, the gateway's engine, and gateways over
-//! it. These need PostgreSQL; the test command leaves this module out where there is none.
+//! PostgreSQL tests: the disposable test server, the settlement benchmark on it, and (in
+//! submodules) the gateway's storage engine and gateways that share a database. The test command
+//! skips this module if PostgreSQL is not installed.
 
 mod engine;
 mod gateways;
@@ -63,7 +64,7 @@ fn what_was_committed_is_there_after_a_kill_and_nothing_else() {
             let row = client.query_one("SELECT count(*) FROM kept", &[]).await.unwrap();
             assert_eq!(row.get::<_, i64>(0), kills * ROWS);
             client.batch_execute(INSERT).await.unwrap();
-            // Killed in the middle of a unit of work, with the connection open.
+            // Kill the server in the middle of a database transaction, with the connection open.
             client.batch_execute("BEGIN").await.unwrap();
             client.batch_execute(INSERT).await.unwrap();
             server.kill().unwrap();
@@ -76,14 +77,14 @@ fn what_was_committed_is_there_after_a_kill_and_nothing_else() {
 #[ignore = "postgres: needs postgres"]
 fn the_bench_settles_in_a_database() {
     let dir = tempfile::tempdir().unwrap();
-    // The server is another user's.
+    // The database server runs as another user, who needs access to this directory.
     std::fs::set_permissions(dir.path(), Permissions::from_mode(0o711)).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-judges"));
     command.args(["bench", "settle", "--json", "--quick", "--only", "postgres", "--dir"]);
     let output = command.arg(dir.path()).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
     let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
-    // Whether it was fast enough decides nothing here.
+    // Speed is not asserted; the exit status only has to match the report.
     let held = report["expectations"].as_array().unwrap().iter().all(|one| one["held"] == true);
     let status = if held { 0 } else { 1 };
     assert_eq!((output.status.code(), &report["ok"]), (Some(status), &held.into()), "{report}");
@@ -103,7 +104,7 @@ fn the_bench_settles_in_a_database() {
         assert!(number(&row["computed"]["own_cores_per_s"]) > 0, "{row}");
     }
     assert!(number(&postgres["with_signatures_per_s"]) > 0);
-    // Nothing of it is left, and nothing else was measured.
+    // The benchmark removes its files, and runs only the selected part.
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
     assert!(report.get("ceiling").is_none() && report.get("embedded").is_none());
 }

@@ -1,5 +1,6 @@
-//! The power-cut command: both stores keep what they acknowledged, and without the barrier the same
-//! rig sees that they do not. And a store on a disk that is full. Needs root and loop devices.
+//! Tests the `power-cut` command: the node store and the journal keep every acknowledged write, and
+//! with durable writes disabled the same test detects the loss. Also tests a store on a full disk.
+//! Needs root and loop devices.
 
 use hundi_node::store::{CommitError, OpenError, Store, StoreOptions, Write};
 use hundi_testnet::town::disk::Disk;
@@ -28,7 +29,7 @@ fn both_stores_keep_what_they_acknowledged() {
             assert_eq!(number(none), 0, "{report}");
         }
         assert!(number("acknowledged") > 50 && number("batches") >= number("acknowledged"));
-        // A batch that is durable in its segment is found, although nobody was told.
+        // A batch that reached its segment file is recovered even if it was never acknowledged.
         assert!(number("unacknowledged_found") > 0, "{report}");
         assert_eq!(number("kills"), 13, "before all cuts but the first of a store: {report}");
         assert!(number("indexes_caught_up") + number("indexes_rebuilt") > 0, "{report}");

@@ -1,4 +1,5 @@
-//! Whom a gateway posts to, on loopback: a shop's program, or a push service.
+//! A loopback HTTP server that receives a gateway's POST requests, as a mock webhook endpoint or
+//! push service.
 
 use hundi_transports::conformance::PATIENCE;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -10,7 +11,7 @@ pub(crate) struct Receiver {
     posted: mpsc::Receiver<Posted>,
 }
 
-/// A request that waits for its answer.
+/// A received request that has not been answered yet: its connection and its body.
 pub(crate) struct Posted(TcpStream, Vec<u8>);
 
 impl Receiver {
@@ -41,7 +42,7 @@ fn read(stream: TcpStream) -> Option<Posted> {
 }
 
 impl Posted {
-    /// Says that it is taken, to whoever still listens.
+    /// Responds with `201 Created`, ignoring a closed connection, and returns the request body.
     pub(crate) fn take(mut self) -> Vec<u8> {
         let _heard = self
             .0

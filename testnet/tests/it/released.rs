@@ -1,5 +1,6 @@
-//! What earlier releases have stored opens whole, and what was written against their commands, flags, settings and
-//! routes goes on working. Each release has a directory in `testnet/released`: docs/internals/how-to/keep-a-release.md.
+//! Backward compatibility tests: data stored by earlier releases opens intact, and their commands,
+//! flags, settings and routes still work. Each release has a directory in `testnet/released`; see
+//! docs/internals/how-to/keep-a-release.md.
 
 mod paths;
 pub(crate) mod surface;
@@ -7,7 +8,7 @@ pub(crate) mod world;
 
 use std::path::PathBuf;
 
-/// The directories of all releases that have left such a file.
+/// Returns the directories of all releases that contain `file`.
 pub(crate) fn releases(file: &str) -> Vec<PathBuf> {
     let all = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/released")).unwrap();
     let all = all.map(|release| release.unwrap().path());

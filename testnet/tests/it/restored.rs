@@ -1,4 +1,5 @@
-//! A bank whose books were restored from an old copy: phones bring back by themselves what it has lost.
+//! Tests a bank whose journal was restored from an old copy: phones automatically resubmit the
+//! payments that it lost.
 
 use crate::until;
 use hundi_testnet::town::answers::{Request, Signed};
@@ -25,8 +26,8 @@ fn turn_on(world: &mut World) {
     world.place(&[], Some(TOWN)).unwrap();
 }
 
-/// A bank and a shop; the shop's last payment is settled after the books were copied. `goes_on` brings the
-/// gateway up again with the copy.
+/// Settles a payment, rolls the journal back to a copy without it, and waits until the shop is paid
+/// again. `goes_on` restarts the gateway on that copy.
 fn lose_a_payment(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -> Output)) {
     let dir = tempfile::tempdir().unwrap();
     let (binaries, names) = (Binaries::find().unwrap(), ["Asha", "Ravi"].map(str::to_owned));

@@ -1,14 +1,16 @@
-//! Runs that once failed, each made as small as it still failed, with what was wrong.
+//! Simulator regression tests. Each is a minimised scenario that once failed, and its comment
+//! describes the bug.
 
 use hundi_testnet::sim::run;
 use hundi_testnet::sim::scenario::{Fixed, Scenario};
 use serde_json::{Value, json};
 
-/// What a list for `radio` has, in this order.
+/// Field names for the values in a scenario's `radio` array, in order.
 const RADIO: [&str; 6] =
     ["range_m", "loss_percent", "wifi_percent", "scan_s", "contact_s", "links_max"];
 
-/// Runs a scenario as it was recorded; what its parts leave out was as in most runs.
+/// Runs a recorded scenario and asserts that no invariant is violated. Omitted parameters get
+/// common defaults.
 #[track_caller]
 fn holds(seed: u64, parts: Value) {
     let mut all = json!({
@@ -25,7 +27,8 @@ fn holds(seed: u64, parts: Value) {
     assert_eq!(run.violation, None, "seed {seed}");
 }
 
-/// The auditor counted a refund that its payee refused, and that went back, as moved twice.
+/// The auditor counted a refund as moving money twice when its payee refused it and it was
+/// returned.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_refund_goes_back() {
@@ -37,7 +40,7 @@ fn a_refund_goes_back() {
     holds(154, parts);
 }
 
-/// The witness took a receipt that a clone had signed for one of the phone that it is a clone of.
+/// The audit trace attributed a receipt signed by a cloned phone to the original phone.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_clone_signs_receipts() {
@@ -49,7 +52,7 @@ fn a_clone_signs_receipts() {
     holds(159, parts);
 }
 
-/// The witness took a payment that a wallet keeps beyond the core for one in the core.
+/// The audit trace counted a payment that only a wallet retains as part of the replicated core set.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_wallet_keeps_what_a_restored_bank_forgot() {
@@ -62,7 +65,8 @@ fn a_wallet_keeps_what_a_restored_bank_forgot() {
     holds(167, parts);
 }
 
-/// The checker took an entry that a device forgot and stored again for one that was new.
+/// The invariant checker treated a log entry that a device had deleted and stored again as a new
+/// entry.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn an_own_entry_is_stored_again() {
@@ -75,7 +79,7 @@ fn an_own_entry_is_stored_again() {
     holds(207, parts);
 }
 
-/// The checker waited for a payment that had gone with both phones that had it.
+/// The invariant checker expected a payment to settle although both phones that held it were lost.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn both_phones_are_lost() {
@@ -87,7 +91,8 @@ fn both_phones_are_lost() {
     holds(469, parts);
 }
 
-/// The witness forgot outcomes that were durable when their bank went down before it answered.
+/// The audit trace omitted payment outcomes that the bank had persisted just before it crashed
+/// without responding.
 #[test]
 #[ignore = "long: a large village"]
 fn a_bank_goes_down_before_it_answers() {
@@ -103,7 +108,8 @@ fn a_bank_goes_down_before_it_answers() {
     holds(696, parts);
 }
 
-/// A device that was to go down in the middle of something went down when the calm ended its links.
+/// A pending device crash fired when the simulation's final fault-free phase closed the device's
+/// links.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn nobody_goes_down_in_the_calm() {
@@ -118,8 +124,9 @@ fn nobody_goes_down_in_the_calm() {
     holds(1013, parts);
 }
 
-/// A payee that a copied phone paid at a place that the bank has decided otherwise never met a
-/// gateway, and relays did not bring to the bank what it held.
+/// A cloned phone made a payment at a sequence number that the bank had already decided for another
+/// entry. The payee never reached a gateway, and relays did not forward the conflicting entry to
+/// the bank.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn what_contradicts_a_decided_entry_becomes_a_proof() {
@@ -135,8 +142,8 @@ fn what_contradicts_a_decided_entry_becomes_a_proof() {
     holds(5050, parts);
 }
 
-/// A bank that ran from an old copy paid what was kept back, when all claims were over, with money that newer books had
-/// paid to others.
+/// A bank restored from an old journal paid deferred payments after the claim deadline, with money
+/// that the newer journal had already paid to others.
 #[test]
 #[ignore = "long: a large village"]
 fn what_was_kept_back_is_paid_by_no_copy() {
@@ -152,7 +159,8 @@ fn what_was_kept_back_is_paid_by_no_copy() {
     holds(60142369, parts);
 }
 
-/// The same, of a colluder's payments.
+/// A bank restored from an old journal paid a colluder's deferred payments with money that it had
+/// already paid out.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_colluder_is_paid_by_no_copy() {
@@ -170,7 +178,8 @@ fn a_colluder_is_paid_by_no_copy() {
     holds(70000299, parts);
 }
 
-/// The same, among refunds and refusals.
+/// A bank restored from an old journal paid deferred payments with money that it had already paid
+/// out, in a run with refunds and refusals.
 #[test]
 #[ignore = "long: a large village"]
 fn a_launderer_is_paid_by_no_copy() {
@@ -186,7 +195,8 @@ fn a_launderer_is_paid_by_no_copy() {
     holds(70000383, parts);
 }
 
-/// A copy paid late what earlier books had settled. When it was replaced in its turn, the checker took that for a fault.
+/// A restored bank paid, after the deadline, a payment that its earlier journal had settled. After
+/// a second restore, the invariant checker reported this as a violation.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn what_a_replaced_copy_has_paid_was_in_time() {
@@ -203,7 +213,8 @@ fn what_a_replaced_copy_has_paid_was_in_time() {
     holds(218890809352180, parts);
 }
 
-/// The checker took for late what newer books had settled in time, and a copy of them settled again.
+/// The invariant checker reported a payment as late when a restored bank settled it again, although
+/// the lost journal had settled it in time.
 #[test]
 #[ignore = "long: a large village"]
 fn what_was_settled_before_is_in_time() {
@@ -219,7 +230,8 @@ fn what_was_settled_before_is_in_time() {
     holds(70000099, parts);
 }
 
-/// A start in full held what a wallet keeps of a cheat against what had come later, and proved more than was known.
+/// A full load at startup compared a double spender's entries that only the wallet retained with
+/// later ones, and derived proofs that the node did not have before.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_start_in_full_proves_no_more() {
@@ -237,8 +249,9 @@ fn a_start_in_full_proves_no_more() {
     holds(232_559_034_370_113, parts);
 }
 
-/// The checker wanted a proof from payments that nobody carries: their payees refused them or brought
-/// them too late, or a bank decided them that was then restored without them.
+/// The invariant checker expected a double-spend proof from payments that no node relays: those
+/// that payees refused or submitted too late, and those that a bank decided and then lost in a
+/// restore.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn what_nobody_carries_proves_nothing() {
@@ -278,7 +291,8 @@ fn what_nobody_carries_proves_nothing() {
     holds(881_211, parts);
 }
 
-/// The checker counted grants that the log had passed, under one that restored books did not know.
+/// The invariant checker counted grants as spendable although the device's log had moved on to a
+/// later grant, which the restored journal did not contain.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_grant_that_the_log_has_passed_promises_nothing() {
@@ -295,8 +309,8 @@ fn a_grant_that_the_log_has_passed_promises_nothing() {
     holds(568_639_993_772, parts);
 }
 
-/// Two payments to a phone that its owner had lost by then contradicted each other, and what the phone
-/// accepted cost the owner both.
+/// Two conflicting payments went to a phone that its owner had already lost. Because that phone
+/// accepted them, the owner lost both.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_lost_phone_that_accepts_costs_its_owner_nothing() {
@@ -314,7 +328,8 @@ fn a_lost_phone_that_accepts_costs_its_owner_nothing() {
     holds(183_773_460_342_885, parts);
 }
 
-/// The auditor did not hear the receipt of a lost phone, which opened a payment that only its payee could open.
+/// The auditor missed a lost phone's receipt, which revealed the contents of a payment that only
+/// its payee could decrypt.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn a_lost_phone_opens_a_payment() {
@@ -331,7 +346,8 @@ fn a_lost_phone_opens_a_payment() {
     holds(180_898_143_775_730, parts);
 }
 
-/// The auditor took a release for early although a later grant had ended the first, because a clone's close came afterwards.
+/// The auditor reported a reserve as released too early. A later grant had already ended the first
+/// one, but a cloned phone's close entry arrived afterwards.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn close_arrives_after_a_later_grant() {
@@ -347,7 +363,8 @@ fn close_arrives_after_a_later_grant() {
     holds(277_926_685_884_907, parts);
 }
 
-/// The checker expected a notification for a phone whose enrolment the restored books had lost.
+/// The invariant checker expected a notification for a phone whose enrolment the restored journal
+/// had lost.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn restored_books_lack_the_payee() {

@@ -1,5 +1,5 @@
-//! The bench of settling, small: every part has its figures, they agree with one another, and the
-//! exit status says what held. How fast anything is decides nothing here.
+//! Runs the settlement benchmark at a small size. Every part must report its metrics, the metrics
+//! must be consistent, and the exit status must match the report. Speed is not asserted.
 
 use serde_json::Value;
 use std::process::Command;
@@ -10,7 +10,7 @@ fn number(of: &Value, name: &str) -> u64 {
     of[name].as_u64().unwrap_or_else(|| panic!("{name} in {of}"))
 }
 
-/// A decimal as thousandths.
+/// Parses the decimal field `name` as a whole number of thousandths.
 fn thousandths(of: &Value, name: &str) -> u64 {
     let decimal = of[name].as_number().unwrap_or_else(|| panic!("{name} in {of}")).to_string();
     let (whole, part) = decimal.split_once('.').unwrap_or((&decimal, ""));
@@ -33,7 +33,7 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
     let (plot, page) = (dir.path().join("settle.svg"), dir.path().join("settle.md"));
     let mut command = Command::new(PROGRAM);
     command.args(["bench", "settle", "--json", "--quick", "--dir"]).arg(dir.path());
-    // What needs a database server is in `postgres`.
+    // The part that needs a database server is tested in the `postgres` module.
     command.args(["--only", "ceiling,batches,latency,postings,growth,profile"]);
     command.arg("--plot").arg(&plot).arg("--markdown").arg(&page);
     let output = command.output().unwrap();
@@ -43,7 +43,7 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
     let held = expectations.iter().all(|one| one["held"] == true);
     assert_eq!(report["ok"], held);
     assert_eq!(output.status.code(), Some(if held { 0 } else { 1 }), "{progress}");
-    // What is right about money holds on every machine.
+    // Unlike the speed targets, the correctness checks must pass on every machine.
     assert_eq!(report["audit_ok"], true, "{}", report["findings"]);
     for one in expectations {
         let name = one["name"].as_str().unwrap();
@@ -82,7 +82,7 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
     };
     let ratio = middle(&parts[6..]) * 1_000 / middle(&parts[1..5]);
     assert_eq!(thousandths(&report, "growth_ratio"), ratio);
-    // A payment is one event, and checkpoints tell of it.
+    // Each payment is one journal event, and bank checkpoints add more.
     assert!(number(&report["growth"], "events") > settled[9]);
     for profile in report["profile"].as_array().unwrap() {
         for stage in ["decode_us", "verify_us", "agree_us", "open_us", "sign_us", "total_us"] {
@@ -90,7 +90,7 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
         }
     }
 
-    // What was not to be measured has no figure.
+    // Parts that were not selected are absent from the report.
     assert!(report.get("postgres").is_none());
     let postings = report["postings"].as_array().unwrap();
     postings.iter().for_each(check_row);
@@ -100,7 +100,7 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
     let page = std::fs::read_to_string(&page).unwrap();
     assert!(page.contains("](settle.svg)"), "{page}");
     assert_eq!(std::fs::read_to_string(&plot).unwrap().matches("<polyline").count(), 4);
-    // Its stores are gone.
+    // The benchmark removes its stores, leaving only the plot and the Markdown file.
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 2);
 }
 

@@ -1,5 +1,5 @@
-//! The simulator: small mixes hold, one seed is one run, what is recorded can be followed, and
-//! every checker catches the bug that it is for.
+//! Tests the simulator: invariants hold in small random scenarios, runs are deterministic and
+//! replayable, and each injected bug is caught by its invariant checker.
 
 use hundi_testnet::sim::adversary::Kind as Adversary;
 use hundi_testnet::sim::canary::Bug;
@@ -12,7 +12,8 @@ use hundi_testnet::sim::{Invariant, run};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Everybody lives as the village does, unless the parts say otherwise.
+/// Builds a scenario from `parts`. Unless `ways` is given, all phones have the default connectivity
+/// and behaviour.
 fn scenario(seed: u64, mut parts: Value) -> Scenario {
     parts.as_object_mut().unwrap().entry("ways").or_insert(json!({}));
     let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
@@ -43,7 +44,8 @@ fn small_mixes_hold() {
     assert!(adversaries.len() > Adversary::ALL.len() / 2, "{adversaries:?}");
 }
 
-/// People who do not live as the village does, and cheats who use entries that move nothing.
+/// Covers phones that are online-only, isolated, switched off or short of storage, and adversaries
+/// that sign entries which move no money.
 #[test]
 #[ignore = "long: simulated mornings"]
 fn other_ways_of_life_hold() {
@@ -134,7 +136,8 @@ fn every_adversary_acts() {
     }
 }
 
-/// Runs some seeds of a scenario, all of which must hold.
+/// Runs a scenario with seeds 1 to `seeds`, asserts that no invariant is violated, and returns the
+/// summed counters.
 fn held(seeds: u64, parts: &Value) -> Counters {
     let mut counters = Counters::default();
     for seed in 1..=seeds {
@@ -156,7 +159,7 @@ fn a_bank_goes_on_from_an_old_copy_of_its_books() {
     assert!(counters.restored > 4 && counters.stopped > 0, "{counters:?}");
 }
 
-/// Copies of copies, of stopped banks and of banks that have just been rebuilt.
+/// Restores repeatedly, including from copies of restored, stopped and freshly rebuilt banks.
 #[test]
 #[ignore = "long: simulated mornings"]
 fn a_bank_that_is_restored_again_and_again_loses_no_cash() {
@@ -168,7 +171,8 @@ fn a_bank_that_is_restored_again_and_again_loses_no_cash() {
     assert!(counters.paid_in > 50 && counters.rebuilt > 8, "{counters:?}");
 }
 
-/// What a restored bank did not lose is still asked for.
+/// After a restore, the invariant checker still requires the payments that the restore did not
+/// lose.
 #[test]
 #[ignore = "long: simulated mornings"]
 fn beside_an_old_copy_a_lost_payment_is_still_caught() {
@@ -214,9 +218,9 @@ fn catch(bug: Bug) -> Invariant {
     };
     let adversaries = match bug {
         Bug::OverdrawsGuarantee => json!(["certified-flooder", "colluder"]),
-        // Nobody is to cheat, so that what is missing shows as what it is.
+        // Use no adversaries, so that a missing payment can only be due to the bug.
         Bug::HidesPayments => json!([]),
-        // These pay as everybody does.
+        // These adversaries make their own payments honestly.
         Bug::LosesPaymentsOfCheats => json!(["late-claimer", "withholding-relay"]),
         _ => json!(["certified-flooder", "double-spender"]),
     };
@@ -229,7 +233,8 @@ fn catch(bug: Bug) -> Invariant {
     for seed in 1..=40 {
         let run = run(seed, &scenario(seed, parts.clone()), Some(bug)).unwrap();
         let Some(violation) = run.violation else { continue };
-        // Only the auditor sees changed answers. It may also find what the simulator must catch.
+        // Only the auditor can detect changed outcomes. For other bugs, skip its findings, because
+        // the simulator's own checkers must catch them.
         if violation.what.starts_with("auditor: ") == (bug == Bug::ChangesAnswers) {
             return violation.invariant;
         }
@@ -279,7 +284,7 @@ fn a_town_loses_less_with_lower_limits_and_pays_for_it() {
     let card = hundi_risk::card::Card::usual();
     let [high, scored] =
         [Limits::ByHand(5_000), Limits::ByScore(&card)].map(|it| live(24, 2, it).unwrap().0);
-    // Of four shops the reserve pays one.
+    // Each double spender pays four shops, and the reserve covers only one of them.
     assert!(high.cheats > 0 && high.lost == high.cheats * 3 * 5_000, "{high:?}");
     assert!(
         scored.lost < high.lost && scored.refused > high.refused && scored.wanted == high.wanted,

@@ -1,5 +1,5 @@
-//! The experiments of the benches, small: news reaches everybody, a cheat costs no more than the
-//! rule says, and a village's bench says what held.
+//! Runs the benchmarks' simulations at small sizes: gossip reaches every node, couriers keep a
+//! village paying, double-spend losses stay within bounds, and groups converge.
 
 use hundi_testnet::sim::graph::Shape;
 use hundi_testnet::sim::partitions::{self, Pattern};
@@ -43,7 +43,8 @@ fn a_village_pays_for_as_long_as_its_bank_allows_and_couriers_keep_it_going() {
     assert!(cut_off.settled_min.len() <= 5 * 10 && cut_off.wanted > 5 * 10, "{cut_off:?}");
     assert!(cut_off.settled_min.iter().all(|minutes| *minutes == u64::MAX));
     assert_eq!(raised.settled_min.len() as u64, raised.wanted);
-    // Five days are more than a limit lasts: new ones have come in the answers.
+    // The five-day run outlasts an offline limit, so couriers must have brought renewals from the
+    // bank.
     assert_eq!(served.settled_min.len() as u64, served.wanted);
     let mut waits = served.settled_min.iter().zip(&served.known_min);
     assert!(waits.all(|(settled, known)| settled < known && *known < 3 * 24 * 60), "{served:?}");
@@ -58,7 +59,8 @@ fn a_cheat_costs_no_more_than_the_rule_says() {
         let cheated = partitions::run(1, 3, pattern).unwrap();
         assert!(cheated.is_within_bounds(), "{cheated:?}");
         assert_eq!(cheated.accepted, 3 * cheated.limit, "all places accept the whole grant");
-        // The guarantee pays whole payments, and half of it to one payee at most.
+        // The bank's guarantee pays only whole payments, and gives no payee more than half of its
+        // total.
         let guaranteed = if pattern == Pattern::Divided { cheated.guarantee } else { 0 };
         assert_eq!(cheated.bank_lost, guaranteed);
         assert_eq!(cheated.payees_lost, cheated.payees_bound() - guaranteed);

@@ -1,5 +1,5 @@
-//! `hundi-testnet sync-peer`, as another implementation's test uses it: processes that hear and say
-//! lines, and nothing between them but pipes.
+//! Tests `hundi-testnet sync-peer` as another implementation's test suite would use it: through its
+//! line protocol on stdin and stdout.
 
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-judges");
 const SIDES: [&str; 2] = ["initiator", "responder"];
 
-/// One process, which is ended when it is dropped.
+/// A `sync-peer` child process, killed on drop.
 struct Peer {
     child: Child,
     input: Option<ChildStdin>,
@@ -27,7 +27,7 @@ impl Peer {
         Self { child, input, output: BufReader::new(output) }
     }
 
-    /// A node of the vectors' network.
+    /// Starts a peer on the test vectors' network.
     fn of_the_vectors() -> Self {
         let mut peer = Self::start();
         let network = document("vectors/network.json");
@@ -36,7 +36,7 @@ impl Peer {
         peer
     }
 
-    /// A side of a session of the vectors, before it opens.
+    /// Starts a peer with the initial state of one side of a test-vector session.
     fn side(row: &Value, side: &str) -> Self {
         let mut peer = Self::of_the_vectors();
         for own in row[side]["own"].as_array().unwrap() {
@@ -52,7 +52,7 @@ impl Peer {
         peer
     }
 
-    /// Says a line; the lines of the answer without the last.
+    /// Sends a command line, and returns the response lines without the terminating `.`.
     fn ask(&mut self, line: &str) -> Vec<String> {
         self.ask_bytes(line.as_bytes())
     }
@@ -83,12 +83,12 @@ impl Peer {
         answer[0].strip_prefix("digest ").unwrap().to_owned()
     }
 
-    /// What is held, as lines that another process takes.
+    /// Returns the peer's stored items, as command lines that another peer can load.
     fn items(&mut self) -> BTreeSet<String> {
         self.ask("items").into_iter().collect()
     }
 
-    /// Closes its input; its exit status, and that it says nothing more.
+    /// Closes the peer's stdin, asserts that it prints nothing more, and returns its exit status.
     fn end(mut self) -> Option<i32> {
         self.input = None;
         let mut rest = String::new();
@@ -99,7 +99,7 @@ impl Peer {
 
 impl Drop for Peer {
     fn drop(&mut self) {
-        // It may have ended already, which is what most tests wait for.
+        // Ignore errors: in most tests the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -125,12 +125,12 @@ fn opening(row: &Value, side: &str) -> String {
     format!("open {side} {}{force}{differs}", text(&row["handshake_hash"]))
 }
 
-/// Carries messages between two processes until both are silent: how many each said, and what it
-/// came to.
+/// Opens a session and relays messages between two peers until both are idle. Returns each side's
+/// message count and `done` result.
 fn carry(peers: &mut [Peer; 2], openings: [&str; 2]) -> ([usize; 2], [Option<String>; 2]) {
     let (mut said, mut done) = ([0; 2], [None, None]);
     let mut waiting: VecDeque<(usize, String)> = VecDeque::new();
-    // The responder is there first.
+    // Open the responder first, so that it is ready for the initiator's first message.
     for side in [1, 0] {
         let answer = peers[side].ask(openings[side]);
         waiting.extend(answer.into_iter().map(|line| (side, line)));
@@ -168,7 +168,8 @@ fn two_processes_become_equal_through_pipes() {
         assert_eq!(said.iter().sum::<usize>(), row["transcript"].as_array().unwrap().len());
         let digests = peers.each_mut().map(Peer::digest);
         assert_eq!(digests[0], digests[1]);
-        // Once more on this link: nothing is left to say but that it is so.
+        // A second session on the same link needs only one message each way to confirm that the
+        // peers are in sync.
         let again = openings[0].replace(" force", "").replace(" differs", "");
         let (said, done) = carry(&mut peers, [&again, &openings[1]]);
         assert_eq!((said, done), ([1, 1], both_in_sync()), "{}", row["name"]);
@@ -176,7 +177,8 @@ fn two_processes_become_equal_through_pipes() {
     }
 }
 
-/// The process says what the session of the vectors says on this side, and ends as it does.
+/// Replays a test-vector session against one side, and asserts that its messages and final state
+/// match. Calls `before` ahead of each incoming message.
 fn replay(row: &Value, side: &str, mut before: impl FnMut(&mut Peer, usize)) {
     let mut peer = Peer::side(row, side);
     let lost: Vec<usize> = serde_json::from_value(row["lost"].clone()).unwrap();
@@ -213,7 +215,7 @@ fn every_session_of_the_vectors_is_replayed_byte_for_byte() {
     }
 }
 
-/// Lines that are refused, with how the answer begins.
+/// Returns invalid command lines, each with the prefix of its expected error.
 fn bad_lines() -> Vec<(Vec<u8>, &'static str)> {
     let text = [
         ("", "error no such command"),
@@ -262,7 +264,7 @@ fn a_session_that_the_peer_breaks_is_over_and_the_next_one_is_not() {
     assert_eq!(peer.ask("message 0400"), ["error open a session first"]);
     let open = opening(row, SIDES[1]);
     assert_eq!(peer.ask(&open), [""; 0]);
-    // Left over from a session before.
+    // A stale message from an earlier session is ignored.
     assert_eq!(peer.ask("message 0400"), ["ignored"]);
     let first = format!("message {}", text(&row["transcript"][0]["bytes"]));
     let answer = peer.ask(&first);
@@ -271,19 +273,19 @@ fn a_session_that_the_peer_breaks_is_over_and_the_next_one_is_not() {
         let over = peer.ask(&format!("message {broken}"));
         assert!(over[0].starts_with("error session: ") && over[1..] == ["done false"], "{over:?}");
         assert_eq!(peer.ask("message 0400"), ["ignored"]);
-        // An opening of the other side begins another session, also while one runs.
+        // An opening message from the initiator starts a new session, even while one is running.
         assert_eq!(peer.ask(&first), answer);
         assert_eq!(peer.ask(&first), answer);
     }
     assert_eq!(peer.digest(), text(&row["responder"]["digest_before"]));
-    // Items come at any time.
+    // Item messages are accepted at any time.
     let item = text(&row["initiator"]["items"][0]);
     assert_eq!(peer.ask(&format!("message 05{item}")), ["taken known"]);
     let mut forged = item.to_owned();
     forged.replace_range(forged.len() - 2.., "00");
     let answer = peer.ask(&format!("message 05{forged}"));
     assert!(answer.len() == 1 && answer[0].starts_with("error item: "), "{answer:?}");
-    // The responder must not open.
+    // An initiator rejects an opening message, which a responder must not send.
     let mut peer = Peer::side(row, SIDES[0]);
     peer.ask(&opening(row, SIDES[0]));
     assert_eq!(peer.ask(&first), ["error session: unexpected sync message", "done false"]);
@@ -310,15 +312,16 @@ fn a_scope_keeps_its_range_and_its_own() {
     let whole = full.items();
     let both: BTreeSet<_> = halves[0].union(&halves[1]).cloned().collect();
     assert_eq!(both, whole);
-    // The bank's certificate is everybody's.
+    // The two halves share only the bank's certificate, which every scope stores.
     assert_eq!(halves[0].intersection(&halves[1]).count(), 1);
-    // What is held is what another process takes.
+    // The output of `items` can be loaded into another peer.
     let mut copy = Peer::of_the_vectors();
     whole.iter().for_each(|line| assert_eq!(copy.ask(line), ["taken stored"]));
     assert_eq!(copy.digest(), full.digest());
 }
 
-/// The transcript in the page is what happens. Lines that go in begin with `>`.
+/// Replays the transcript in the how-to guide, where `>` marks input lines and `<` marks expected
+/// output.
 #[test]
 fn the_page_shows_what_happens() {
     let page = document("internals/how-to/test-another-sync.md");

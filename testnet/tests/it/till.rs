@@ -1,4 +1,5 @@
-//! Cash and other banks at the desk, in real browsers: a slip that comes twice, and the files that banks exchange.
+//! Browser tests of the back office: a duplicate deposit slip, and the clearing files that banks
+//! exchange.
 
 use crate::accessible::Judge;
 use crate::clerks::{Desk, follow};
@@ -6,7 +7,7 @@ use hundi_ledger::id::BankNumber;
 use hundi_testnet::harness::browser::{Driver, Window};
 use serde_json::{Value, json};
 
-/// Fills in the form that pays 500 in by slip 118.
+/// Fills in the deposit form for ₹500 with slip number 118.
 fn pay_in(window: &Window<'_>, account: &str) {
     window.run(&format!("location.hash = '#/do/accounts-fund?account={account}'")).unwrap();
     window.sees("Slip number").unwrap();
@@ -30,7 +31,7 @@ fn a_slip_that_comes_twice_is_looked_at_again() {
         let window = desk.log_in(&driver, login, "reviewer", dark);
         pay_in(&window, &account);
         if dark {
-            // Whoever presses without looking moves nothing.
+            // Submitting without ticking the confirmation box deposits nothing.
             window.sees("Slip 118 has already been used").unwrap();
             window.sees("MEERA").unwrap();
             judge.look(&window, "the same slip");
@@ -67,7 +68,8 @@ fn an_admin_gives_and_takes_the_files_of_banks() {
     window.sees("Download file for bank 2").unwrap();
     judge.look(&window, "a file that was signed");
 
-    // A bank whose books were restored takes its own files back: that is the same way.
+    // Import the bank's own clearing file, as after a restore. Other banks' files use the same
+    // form.
     let script = "return fetch('/v1/clearings/2', { headers: { authorization: `Bearer ${sessionStorage.getItem('desk.token')}` } })
         .then((answer) => answer.blob()).then((file) => {
             const files = new DataTransfer();

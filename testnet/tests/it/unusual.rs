@@ -1,4 +1,5 @@
-//! Phones that are pages, on unusual days: the other one is a terminal, somebody has copied a phone, the memory is full.
+//! Edge cases of the browser wallet, such as paying a CLI device, a cloned phone, full storage, a
+//! wrong clock and an interrupted page load.
 
 use crate::phones::{ask, copied, edit_page_file, keep, paste, pay};
 use crate::until;
@@ -12,7 +13,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Starts a device of another customer that a terminal drives, with money and a limit.
+/// Starts a CLI device for the customer Sita, with a funded account and an offline limit.
 fn terminal(bank: &Counter) -> Process {
     let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("sita"));
     let genesis = bank.dir().join("bank/genesis");
@@ -31,7 +32,7 @@ fn terminal(bank: &Counter) -> Process {
         "limit_minor": 100_000, "show_name": true,
     });
     let _limited: Value = bank.client().post("/v1/limits", &limit).unwrap();
-    // The mesh brings it what the bank has granted.
+    // Wait for the spending grants to reach the device over the mesh.
     let holds = || process.client().get::<Balance>("/v1/balance").unwrap().granted_minor > 0;
     until("Sita holds a limit", holds);
     process
@@ -58,7 +59,7 @@ fn a_terminal_hears_from_the_bank_what_was_paid_online() {
     };
     let told = ask(&format!("http://{}/counter", bank.people().unwrap()));
     let text = String::from_utf8(told.stdout).unwrap();
-    // Money that a limit has set aside is the customer's, too.
+    // The output also shows the money reserved for the offline limit.
     assert!(text.starts_with("Sita holds 4004.50 INR, and 1000.00 INR is set aside"), "{text}");
     assert!(text.lines().nth(1).unwrap().trim_start().starts_with("+4.50 INR"), "{text}");
     let other = ask("my bank");
@@ -103,7 +104,7 @@ fn a_page_and_a_terminal_pay_each_other() {
     asha.sees("●●●").unwrap();
 }
 
-/// Gives a browser the files of another one's device.
+/// Clones a phone by copying its wallet's storage files into another browser.
 fn steal(from: &Window<'_>, to: &Window<'_>) {
     const READ: &str = "return navigator.storage.getDirectory().then((folder) =>
         Promise.all(['device.0', 'device.1'].map(async (name) => {
@@ -126,7 +127,7 @@ fn steal(from: &Window<'_>, to: &Window<'_>) {
     to.go(address.as_str().unwrap()).unwrap();
 }
 
-/// Two shops without a network are promised the same money by two copies of one phone.
+/// Two copies of one phone spend the same money at two offline shops.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
@@ -149,8 +150,8 @@ fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
         shop.sees("Checked on this device").unwrap();
     }
     bank.reopen().unwrap();
-    // What can be promised at once covers one of the two, who may hear of the other payment before the bank's answer. The
-    // other one waits for the review.
+    // The reserve covers only one payment. That shop is paid, though it may see the double-spend
+    // warning first; the other must wait for the bank's review.
     let (paid, waits) = ("The bank has paid", "promised the same money to somebody else");
     let mut cheated = None;
     let mut look = || {
@@ -188,7 +189,8 @@ fn a_full_memory_is_said_and_nothing_is_lost() {
         asha.command("Storage.overrideQuotaForOrigin", &parts).unwrap();
     };
     quota(Some(1));
-    // What a browser has set aside for an open file is there until the file is closed.
+    // Reload so that the quota applies: the browser keeps space reserved for a file until it is
+    // closed.
     asha.run("location.reload()").unwrap();
     asha.sees("₹1,000 until").unwrap();
     pay(&asha, code, "Pay ₹40");
@@ -231,19 +233,20 @@ fn shop_with_full_storage_sells_and_is_told_that_no_payment_is_lost() {
     ravi.sees("₹27 from Asha").unwrap();
 }
 
-/// A picture of the code that Ravi has on his wall.
+/// Saves a screenshot of Ravi's reusable printed QR code, and returns its path.
 fn wall(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
     ravi.press("Get paid").unwrap();
     ravi.press("Make a code for the wall").unwrap();
     ravi.sees("Scan, type the amount, pay").unwrap();
-    // The name comes a moment later, and moves the code.
+    // The name loads later and shifts the QR code, so wait for it before the screenshot.
     ravi.sees("Ravi's Tea").unwrap();
     let picture = bank.dir().join("wall.png");
     ravi.picture(Some(".code"), &picture).unwrap();
     picture
 }
 
-/// Nobody scans the code, and the customer thinks that it did not work.
+/// The shop does not scan the offline payment, so the customer assumes that it failed and scans the
+/// printed code again.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
@@ -268,7 +271,7 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &paid);
     ravi.sees("₹30").unwrap();
-    // The shop's receipt is read by whoever wants to pay, and once more.
+    // The payer can scan the shop's receipt from the "Pay somebody" screen, and more than once.
     ravi.press("Show them a receipt").unwrap();
     let receipt = copied(&ravi);
     asha.press("Done").unwrap();
@@ -278,21 +281,22 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
         asha.sees("Accepted by Ravi's Tea").unwrap();
         asha.press("Done").unwrap();
     }
-    // A code of one's own, and a paper for somebody else.
+    // Scanning one's own payment request is refused.
     ask(&asha, "5", "", &code);
     asha.press("Cancel").unwrap();
     scan();
     asha.sees("This is your own code").unwrap();
 }
 
-/// Both phones are 20 minutes ahead of their bank: it is allowed for, and said.
+/// Both phones' clocks are 20 minutes ahead of the bank's. The wallet compensates, and shows the
+/// offset.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn a_clock_that_is_wrong_is_allowed_for() {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
-    // What a page knows of the time it has from here.
+    // Patch `Date.now`, the wallet's source of time, in both the worker and the page.
     let ahead = "const right = Date.now; Date.now = () => right() + 20 * 60_000;\n";
     for name in ["worker.js", "app.js"] {
         edit_page_file(&page.path().join(name), |code| format!("{code}\n{ahead}"));
@@ -311,7 +315,7 @@ fn a_clock_that_is_wrong_is_allowed_for() {
     asha.sees("This phone's clock is 20 minutes ahead of your bank's").unwrap();
 }
 
-/// The link to the bank survives the jump, so no new connection corrects the clock.
+/// The link to the bank survives the clock jump, so there is no reconnection to correct the clock.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn clock_that_jumps_during_a_short_outage_is_corrected_afterwards() {
@@ -332,7 +336,8 @@ fn clock_that_jumps_during_a_short_outage_is_corrected_afterwards() {
     }
 }
 
-/// What a bank keeps for a customer is bounded, well formed, and changed by nobody else.
+/// The contacts that the bank stores for a customer are validated, limited in number, and writable
+/// only by their owner.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn people_are_kept_for_their_owner_alone() {
@@ -350,7 +355,8 @@ fn people_are_kept_for_their_owner_alone() {
     assert_eq!(run(bad), json!([400, 400, 400, 400, 400, 400]));
     let twice = "return [await keep(one(1)), await keep(one(1)), await keep(one(2)), await keep(one(1, ' ')), await keep(one(1, ''))]";
     assert_eq!(run(twice), json!([1, 1, 2, 1, 1]));
-    // A few at a time: a browser ends a script after half a minute, however busy the disk is.
+    // Add contacts in small batches: the browser aborts a script after 30 seconds, however slow the
+    // disk is.
     for first in (3..203).step_by(25) {
         run(&format!("for (let n = {first}; n < {first} + 25; n++) await keep(one(n));"));
     }
@@ -362,7 +368,8 @@ fn people_are_kept_for_their_owner_alone() {
     assert_eq!(run(forged), json!(401));
 }
 
-/// The bank's answer comes while somebody looks at the screen that waits for it.
+/// The settlement arrives while the customer is looking at the screen, and must not move the
+/// buttons.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn an_answer_moves_nothing_under_a_finger() {
@@ -412,7 +419,8 @@ fn a_page_that_is_cut_off_says_so_and_keeps_its_invitation() {
     let asha = driver.open(PHONE, false).unwrap();
     let lose = |files: &[&str]| asha.command("Network.setBlockedURLs", &json!({ "urls": files }));
     asha.command("Network.enable", &json!({})).unwrap();
-    // The first file is needed before anything of the page runs, the second one after it has read its address.
+    // Block `pay.js`, which is needed before any wallet code runs. Then block `en.json`, which
+    // loads after the wallet has read its URL.
     lose(&["*/pay.js"]).unwrap();
     asha.go(invited["url"].as_str().unwrap()).unwrap();
     for next in [&["*/en.json"][..], &[]] {
@@ -424,7 +432,7 @@ fn a_page_that_is_cut_off_says_so_and_keeps_its_invitation() {
     asha.sees("Saraswati Bank invites you").unwrap();
     assert_eq!(asha.run("return location.hash").unwrap(), "");
 
-    // A link is cut off, too, in the middle of a letter.
+    // A link truncated inside a UTF-8 character is rejected.
     bank.join(&asha, |_| ()).unwrap();
     asha.run("location.hash = 'pay%E0%A4'").unwrap();
     asha.sees("This is not a request for money").unwrap();

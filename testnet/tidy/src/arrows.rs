@@ -1,4 +1,5 @@
-//! Which crate may import which: the table in `docs/internals/architecture.md` against what Cargo says.
+//! Checks the dependencies between workspace crates against the table in
+//! `docs/internals/architecture.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,38 +8,38 @@ use thiserror::Error;
 
 use crate::Finding;
 
-/// Where the table is.
+/// Path of the document with the table of allowed dependencies.
 pub const DOCUMENT: &str = "docs/internals/architecture.md";
 
-/// The heading under which the table is.
+/// The heading above the table.
 const HEADING: &str = "## Crate dependencies";
 
-/// Which of our crates one crate names.
+/// The workspace crates that one crate depends on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Arrows {
-    /// In its code and build scripts.
+    /// Normal and build dependencies.
     pub code: BTreeSet<String>,
-    /// In its tests only.
+    /// Dev-dependencies.
     pub tests: BTreeSet<String>,
 }
 
-/// Our crates by name, each with the arrows that leave it.
+/// The dependencies of each workspace crate, by crate name.
 pub type Crates = BTreeMap<String, Arrows>;
 
-/// Why no arrows could be read.
+/// The reason why the dependencies could not be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ParseError {
-    /// `cargo metadata` printed something else than metadata.
+    /// The input is not `cargo metadata` output.
     #[error("this is not the output of `cargo metadata --no-deps`")]
     NotMetadata,
-    /// The document has no table under its heading.
+    /// The document has no table under the expected heading.
     #[error("no table of crates under \"## Crate dependencies\"")]
     NoTable,
 }
 
-/// The arrows that exist, from the output of `cargo metadata --no-deps --format-version 1`.
+/// Parses the actual dependencies from the output of `cargo metadata --no-deps --format-version 1`.
 ///
-/// A crate that names itself (to switch a feature on in its tests) is no arrow.
+/// A crate's dependency on itself, which enables a feature in its tests, is ignored.
 ///
 /// # Errors
 ///
@@ -65,9 +66,9 @@ pub fn from_metadata(json: &str) -> Result<Crates, ParseError> {
     Ok(crates)
 }
 
-/// The arrows that are allowed, from the text of `docs/internals/architecture.md`: rows of three cells
-/// (crate, what its code may import, what its tests may import besides), names in backticks, one
-/// name or more in the first cell.
+/// Parses the allowed dependencies from the text of `docs/internals/architecture.md`. Each table
+/// row has three cells of names in backticks: one or more crates, their allowed dependencies, and
+/// further dev-dependencies.
 ///
 /// # Errors
 ///
@@ -87,8 +88,7 @@ pub fn from_document(text: &str) -> Result<Crates, ParseError> {
     if crates.is_empty() { Err(ParseError::NoTable) } else { Ok(crates) }
 }
 
-/// Every arrow that exists and is not allowed, every crate that has no row, every row that has no
-/// crate.
+/// Reports dependencies that are not allowed, crates without a table row, and rows without a crate.
 pub fn check(existing: &Crates, allowed: &Crates) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut found = |what: String| findings.push(Finding::new(DOCUMENT, 0, what));

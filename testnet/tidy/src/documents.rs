@@ -1,4 +1,5 @@
-//! That the documents speak of things that exist: links, paths, tests, vectors, and each other.
+//! Checks that the links, paths, tests and test vectors named in the documentation exist, and that
+//! every page is linked.
 
 use std::collections::BTreeSet;
 
@@ -7,20 +8,20 @@ use crate::{Finding, Tree};
 /// The page that lists the invariants.
 const INVARIANTS_PAGE: &str = "docs/internals/invariants.md";
 
-/// The heading of the invariants.
+/// The heading above the list of invariants.
 const INVARIANTS: &str = "## Invariants";
 
-/// The heading under which paths may be named that are not there yet, and must not be.
+/// Heading of a section about planned work. Paths named in it must not exist.
 const NOT_THERE: &str = "## What is not there yet";
 
-/// Top-level folders: a path in backticks that begins with one is meant to exist.
+/// Top-level folders. A path in backticks that starts with one of them must exist.
 const FOLDERS: [&str; 6] =
     ["ledger/", "transports/", "node/", "settlement-gateway/", "testnet/", "docs/"];
 
-/// This crate, whose tests name documents that are not there.
+/// This crate's folder, which is exempt because its tests name missing documents.
 const OWN: &str = "testnet/tidy/";
 
-/// Every relative link leads to a file, and to a heading of it where it names one.
+/// Checks that every relative link resolves to a file, and to a heading if it has a fragment.
 pub fn check_links(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in documents(tree) {
@@ -41,7 +42,8 @@ pub fn check_links(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Every path of ours in backticks exists; those named as not there yet do not.
+/// Checks that every repository path in backticks exists, except in a section about planned work,
+/// where it must not.
 pub fn check_paths(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in documents(tree) {
@@ -68,7 +70,7 @@ pub fn check_paths(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Every document that a source file names (`docs/….md`) exists.
+/// Checks that every document named in a source file (`docs/….md`) exists.
 pub fn check_mentions(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in tree.texts_ending(".rs") {
@@ -85,7 +87,7 @@ pub fn check_mentions(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Every document is linked from another one, so that a reader who starts at `README.md` finds it.
+/// Checks that every document is reachable through links from `README.md`.
 pub fn check_reachable(tree: &Tree) -> Vec<Finding> {
     let mut seen = BTreeSet::from(["README.md".to_owned()]);
     let mut next = vec!["README.md".to_owned()];
@@ -104,8 +106,8 @@ pub fn check_reachable(tree: &Tree) -> Vec<Finding> {
         .collect()
 }
 
-/// Every invariant of `docs/internals/invariants.md` names, as ``(test: `path/of/file.rs::name`)``, one
-/// test or more that exist; several are separated by commas.
+/// Checks that every invariant in `docs/internals/invariants.md` names at least one existing test,
+/// as ``(test: `path/of/file.rs::name`)``. Several tests are separated by commas.
 pub fn check_invariants(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let text = tree.text(INVARIANTS_PAGE).unwrap_or_default();
@@ -138,7 +140,8 @@ pub fn check_invariants(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Every file of test vectors is named where they are described.
+/// Checks that every test vector file is mentioned in the vectors' README or the protocol
+/// documents.
 pub fn check_vectors(tree: &Tree) -> Vec<Finding> {
     let described: String =
         ["docs/vectors/README.md", "docs/protocol/protocol.md", "docs/protocol/links.md"]
@@ -156,7 +159,7 @@ fn documents(tree: &Tree) -> impl Iterator<Item = (&str, &str)> {
     tree.texts_ending(".md")
 }
 
-/// The lines outside fenced blocks, numbered from 1.
+/// Iterates over the lines outside fenced code blocks, numbered from 1.
 fn prose(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut fenced = false;
     text.lines().enumerate().filter_map(move |(at, line)| {
@@ -168,7 +171,7 @@ fn prose(text: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// The relative links outside fenced blocks and code spans.
+/// Returns the relative links outside code blocks and code spans, with their line numbers.
 fn links(text: &str) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     for (number, line) in prose(text) {
@@ -184,7 +187,7 @@ fn links(text: &str) -> Vec<(usize, &str)> {
     found
 }
 
-/// `link` as seen from the document `from`, as a path from the root.
+/// Resolves `link`, relative to the document `from`, to a path from the repository root.
 fn resolve(from: &str, link: &str) -> String {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();
@@ -200,7 +203,7 @@ fn resolve(from: &str, link: &str) -> String {
     parts.join("/")
 }
 
-/// The names that headings have in links: lower case, words joined by hyphens.
+/// Returns the link anchors of all headings: lower case, with hyphens for spaces.
 fn headings(text: &str) -> BTreeSet<String> {
     prose(text)
         .filter(|(_, line)| line.starts_with('#'))
@@ -212,8 +215,8 @@ fn headings(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// The list items under a heading, each with the line it begins on; an item goes on over lines
-/// that are indented.
+/// Returns the list items under a heading, each with its first line number. Indented lines continue
+/// an item.
 fn list_items(text: &str, heading: &str) -> Vec<(usize, String)> {
     let mut items: Vec<(usize, String)> = Vec::new();
     let mut inside = false;
@@ -233,7 +236,7 @@ fn list_items(text: &str, heading: &str) -> Vec<(usize, String)> {
     items
 }
 
-/// Whether `source` holds a function of this name under a test attribute.
+/// Whether `source` defines `function` with a test attribute.
 fn is_test(source: &str, function: &str) -> bool {
     let code = crate::lex::code(source);
     let lines: Vec<&str> = code.lines().collect();

@@ -1,20 +1,20 @@
-//! What a check reports: one place in one file, and what is wrong there.
+//! The result type of all checks: a location and a message.
 
 use core::fmt;
 
-/// One breach of one rule.
+/// One violation of a lint rule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
-    /// Path from the root of the repository, with `/`.
+    /// Path from the repository root, with `/` separators.
     pub path: String,
-    /// Line from 1, or 0 where the finding is about the whole file.
+    /// Line number from 1, or 0 for the whole file.
     pub line: usize,
-    /// What is wrong and what to do about it.
+    /// Description of the problem and how to fix it.
     pub what: String,
 }
 
 impl Finding {
-    /// A finding at `line` (from 1; 0 for the whole file) of `path`.
+    /// Creates a finding at `line` of `path`. Line 0 means the whole file.
     pub fn new(path: &str, line: usize, what: impl Into<String>) -> Self {
         Self { path: path.to_owned(), line, what: what.into() }
     }
@@ -30,7 +30,8 @@ impl fmt::Display for Finding {
     }
 }
 
-/// All findings as one text, a line each, in order of place; empty where there are none.
+/// Formats the findings one per line, sorted by location. Returns an empty string if there are
+/// none.
 pub fn report(mut findings: Vec<Finding>) -> String {
     findings.sort();
     findings.iter().map(|finding| format!("{finding}\n")).collect()

@@ -3,7 +3,8 @@
 use crate::lex::{is_test_path, production};
 use crate::{Finding, Tree};
 
-/// Modules of `settlement-gateway/src`, lowest first. A file belongs to its longest match.
+/// Modules of `settlement-gateway/src`, lowest layer first. A file belongs to the longest matching
+/// prefix.
 #[rustfmt::skip]
 const ORDER: &[&str] = &[
     "base", "dto", "keys", "storage", "config", "telemetry", "bank", "recovery",
@@ -16,20 +17,20 @@ const ORDER: &[&str] = &[
     "app", "conformance", "old_paths", "lib", "cli", "main",
 ];
 
-/// Files that may import a later module: each file, with that module.
+/// Exceptions to the order: a file, and a higher module that it may import.
 const EXCEPTIONS: &[(&str, &str)] = &[
     // These collect the commands and the in-memory state of all service folders.
     ("service/admission", "service"),
     ("service/cache", "service"),
     ("service/routes", "service"),
     ("service/state", "service"),
-    // Cancelling a sheet first revokes the tokens that it covers.
+    // Cancelling a sheet of vouchers first revokes the tokens that it covers.
     ("service/vouchers", "service/compat/tokens"),
     // Uses axum's parsers, so that all routes report malformed input alike.
     ("service/input", "axum"),
 ];
 
-/// Reports imports against the order, and modules that have no place in it.
+/// Reports imports from a higher layer, and modules that are missing from the order.
 pub fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in tree.texts_ending(".rs").filter(|(path, _)| !is_test_path(path)) {
@@ -80,7 +81,8 @@ fn resolve(module: &str, path: &str) -> Option<String> {
     }
 }
 
-/// Lists the paths in blanked code with their lines: `a::{b, c::d}` gives `a/b` and `a/c/d`.
+/// Lists the paths in comment-free code, with their line numbers: `a::{b, c::d}` gives `a/b` and
+/// `a/c/d`.
 fn paths(code: &str) -> Vec<(usize, String)> {
     let is_separator = |it: char| !it.is_alphanumeric() && !"_:".contains(it);
     let (mut found, mut prefixes, mut line) = (Vec::new(), Vec::new(), 1);

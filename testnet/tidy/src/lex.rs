@@ -1,8 +1,8 @@
-//! Just enough of Rust's lexing to tell code from comments, literals and tests.
+//! A minimal Rust lexer that separates code from comments, literals and tests.
 //!
-//! Blanked text keeps its length in lines, so that a place found in it is a place in the file.
+//! Removed text is replaced with spaces, so that line numbers stay valid.
 
-/// The source with comments and the inside of string and character literals blanked.
+/// Returns the source with comments, strings and character literals replaced with spaces.
 pub fn code(source: &str) -> String {
     let source: Vec<char> = source.chars().collect();
     let mut out = String::with_capacity(source.len());
@@ -30,8 +30,8 @@ pub fn code(source: &str) -> String {
     out
 }
 
-/// [`code`] with everything under `#[cfg(test)]` blanked too; nothing is left of a file that is
-/// test code as a whole.
+/// Like [`code`], but also blanks items under `#[cfg(test)]`, or the whole file if it has
+/// `#![cfg(test)]`.
 pub fn production(source: &str) -> String {
     let mut code: Vec<char> = code(source).chars().collect();
     if code.iter().collect::<String>().contains("#![cfg(test)]") {
@@ -51,13 +51,13 @@ pub fn production(source: &str) -> String {
     code.into_iter().collect()
 }
 
-/// Whether a file is test code by its place: below a folder `tests`, `examples` or `benches`, or
-/// an out-of-line module named `tests`.
+/// Whether a path is test code: inside a `tests`, `examples` or `benches` folder, or a `tests.rs`
+/// file.
 pub fn is_test_path(path: &str) -> bool {
     path.split('/').any(|part| ["tests", "examples", "benches", "tests.rs"].contains(&part))
 }
 
-/// The identifiers and keywords of blanked code, each with its line from 1.
+/// Iterates over the identifiers and keywords in `code`, each with its line number from 1.
 pub fn identifiers(code: &str) -> impl Iterator<Item = (usize, &str)> {
     code.lines().enumerate().flat_map(|(line, text)| {
         text.split(|character: char| !(character.is_alphanumeric() || character == '_'))
@@ -112,7 +112,7 @@ fn string_end(source: &[char], at: usize) -> usize {
     source.len()
 }
 
-/// The end of a raw string whose `r` stands at `at`; `at` itself where none begins there.
+/// Returns the end of the raw string whose `r` is at `at`, or `at` if none starts there.
 fn raw_string_end(source: &[char], at: usize) -> usize {
     let hashes = source[at + 1..].iter().take_while(|it| **it == '#').count();
     let open = at + 1 + hashes;
@@ -131,7 +131,7 @@ fn raw_string_end(source: &[char], at: usize) -> usize {
     source.len()
 }
 
-/// The end of a character literal; `at` itself where the quote begins a lifetime.
+/// Returns the end of a character literal, or `at` if the quote starts a lifetime.
 fn character_end(source: &[char], at: usize) -> usize {
     match (source.get(at + 1), source.get(at + 2)) {
         (Some('\\'), _) => {
@@ -143,7 +143,8 @@ fn character_end(source: &[char], at: usize) -> usize {
     }
 }
 
-/// The end of the item that begins after an attribute: its closing brace, or its semicolon.
+/// Returns the end of the item that follows an attribute: just after its closing brace or
+/// semicolon.
 fn item_end(code: &[char], from: usize) -> usize {
     let mut depth = 0_usize;
     let mut here = from;

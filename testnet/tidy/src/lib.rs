@@ -1,11 +1,15 @@
-//! Checks on the source that the compiler does not make.
+//! Repository lints that `rustc`, `clippy`, `rustfmt` and `cargo deny` do not cover.
 //!
-//! Every rule of the house that is written down as a rule is held here: which crate may import
-//! which ([`arrows`]), which part of the gateway knows which ([`layers`]), which rule of a bank may call which ([`rules`]), how a crate declares what it stands on ([`manifests`]), what deciding code
-//! may not say and how long a file may grow ([`rust`]), which words are not used ([`words`]), and
-//! that the documents speak of things that exist ([`documents`]). Each check is a function from
-//! text to [`Finding`]s, so that its own tests can show it fail; `tests/it` runs them all on the
-//! real tree. What `rustc`, `clippy`, `rustfmt` and `cargo deny` already hold is left to them.
+//! - [`arrows`]: allowed dependencies between crates.
+//! - [`layers`]: import order of the gateway's modules.
+//! - [`rules`]: no call cycles between the journal's rule modules.
+//! - [`manifests`]: workspace inheritance in Cargo manifests.
+//! - [`rust`]: `no_std` and integer-only crates, file layout and length.
+//! - [`words`]: banned words and macros.
+//! - [`documents`]: links, paths and test names in the documentation.
+//!
+//! Each check is a function from text to [`Finding`]s, so that its unit tests can show it failing.
+//! `tests/it` runs all checks on the real repository.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod arrows;
@@ -22,5 +26,5 @@ pub mod words;
 pub use finding::{Finding, report};
 pub use tree::{ReadError, Tree};
 
-/// Folders of the crates that decide: `no_std`, no clock, no floating point.
+/// Folders of the core logic crates, which must be `no_std` and use no clock or floating point.
 pub const DECIDING: [&str; 3] = ["ledger", "node/engine", "settlement-gateway/journal"];

@@ -1,13 +1,13 @@
-//! How a crate declares what it stands on: lints, metadata and versions come from the workspace.
+//! Checks that Cargo manifests inherit lints, metadata and dependency versions from the workspace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Finding, Tree};
 
-/// What each crate inherits, as it is written in its `[package]`.
+/// The `[package]` keys that every crate must inherit.
 const INHERITED: [&str; 5] = ["version", "edition", "rust-version", "license", "publish"];
 
-/// One line of a manifest that says something, with the table it stands in.
+/// A key-value line or table heading in a manifest, with the table that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Line<'text> {
     number: usize,
@@ -16,8 +16,8 @@ struct Line<'text> {
     value: &'text str,
 }
 
-/// Every crate inherits the workspace's lints and metadata, takes every dependency from the
-/// workspace's table, and every line of that table is used.
+/// Checks that every crate inherits the workspace's lints, metadata and dependencies, and that
+/// every workspace dependency is used.
 pub fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut used = BTreeSet::new();
@@ -37,9 +37,9 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// No test switches a feature on that the program is built without: Cargo would compile that
-/// dependency, and everything above it, twice. `testnet`, which nobody ships, names such features
-/// as its own, so that demo and tests are one build.
+/// Checks that no dev-dependency enables a feature that normal builds lack, since Cargo would then
+/// compile that crate and its dependants twice. The unshipped `testnet` crate enables such features
+/// itself, so that the demo and the tests share one build.
 pub fn check_one_build(tree: &Tree) -> Vec<Finding> {
     let root = tree.text("Cargo.toml").unwrap_or_default();
     let crates: Vec<(&str, &str)> = tree.texts_ending("/Cargo.toml").collect();
@@ -59,7 +59,7 @@ pub fn check_one_build(tree: &Tree) -> Vec<Finding> {
     for (path, text) in crates {
         for line in lines(text).filter(|line| line.table == "dev-dependencies") {
             let name = name_of(line.key);
-            // What only tests use is compiled for them only.
+            // A dependency used only by tests is compiled once anyway.
             let Some(built) = built.get(name) else { continue };
             for feature in features(line.value).difference(built) {
                 let what = format!("name {name} with {feature} in testnet/Cargo.toml too");
@@ -74,7 +74,7 @@ fn name_of(key: &str) -> &str {
     key.strip_suffix(".workspace").unwrap_or(key)
 }
 
-/// The features that a dependency's line names.
+/// Parses the `features` list of a dependency.
 fn features(value: &str) -> BTreeSet<&str> {
     let list = value.split_once("features").and_then(|(_, rest)| rest.split_once('['));
     let list = list.and_then(|(_, rest)| rest.split(']').next()).unwrap_or_default();
@@ -119,8 +119,8 @@ fn check_crate(path: &str, text: &str, used: &mut BTreeSet<String>) -> Vec<Findi
     findings
 }
 
-/// The lines of a manifest; a table's own heading is a line with an empty key. Values that go on
-/// over several lines are seen by their first, which is all that is asked of them here.
+/// Iterates over a manifest's lines. A table heading has an empty key. Only the first line of a
+/// multi-line value is returned, which is enough for these checks.
 fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
     let mut table = "";
     text.lines().enumerate().filter_map(move |(at, line)| {

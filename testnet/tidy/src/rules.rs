@@ -1,13 +1,14 @@
-//! The rules of a bank do not call each other in a circle: a file with its folder is one rule.
+//! Checks that the journal's rule modules have no call cycles. A file and its folder count as one
+//! module.
 
 use crate::lex;
 use crate::{Finding, Tree};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where they are.
+/// Folder of the journal's rule modules.
 const RULES: &str = "settlement-gateway/journal/src/rules/";
 
-/// Finds the calls that close a circle.
+/// Reports every rule module that is part of a call cycle.
 pub fn check(tree: &Tree) -> Vec<Finding> {
     let mut texts: BTreeMap<&str, String> = BTreeMap::new();
     for path in tree.paths().filter(|path| path.starts_with(RULES)) {

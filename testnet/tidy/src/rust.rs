@@ -1,17 +1,17 @@
-//! What source files may not say, and how they are laid out.
+//! Checks on Rust source files: restricted types and calls, file layout and length.
 
 use crate::lex::{identifiers, is_test_path, production};
 use crate::{DECIDING, Finding, Tree};
 
-/// Lines that a file has at most: what one person reads in one sitting.
+/// Maximum length of a source file, in lines.
 pub const LINES_MAX: usize = 700;
 
-/// Files that are longer, each with the length it may not pass. Nothing is added here for new
-/// code: a file that grows is split by concept.
+/// Files that are exempt from [`LINES_MAX`], each with its own limit. Do not add new code here;
+/// split the file by concept instead.
 pub const LONGER: [(&str, usize); 0] = [];
 
-/// Crates that decide open with `#![no_std]`, and outside tests name neither `std` nor a floating
-/// point type.
+/// Checks that the core logic crates declare `#![no_std]`, and use neither `std` nor floating point
+/// types outside tests.
 pub fn check_deciding(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for folder in DECIDING {
@@ -40,8 +40,8 @@ pub fn check_deciding(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// A floating point type, or a literal with its suffix (`5_f64`). Literals without one are left to
-/// clippy's `float_arithmetic`.
+/// Whether `word` is a floating point type, or a literal with such a suffix (`5_f64`). Clippy's
+/// `float_arithmetic` covers literals without one.
 fn is_floating_point(word: &str) -> bool {
     ["f32", "f64"].iter().any(|kind| {
         word.strip_suffix(kind).is_some_and(|rest| {
@@ -50,10 +50,11 @@ fn is_floating_point(word: &str) -> bool {
     })
 }
 
-/// The only module that builds inputs which move money.
+/// The only module that may build journal inputs that move money.
 const PAYMENT_PATH: &str = "settlement-gateway/src/service/posting/instruction.rs";
 
-/// Calls that shipped code makes through one module only: the call, the folders in which that holds, and the module.
+/// Calls that shipped code may make only through a wrapper: the call, the folders checked, and the
+/// wrapper module.
 const WRAPPED: [(&str, &[&str], &str); 7] = [
     ("Input::Operate", &["settlement-gateway/src/"], PAYMENT_PATH),
     ("Input::Hold(", &["settlement-gateway/src/"], PAYMENT_PATH),
@@ -64,7 +65,7 @@ const WRAPPED: [(&str, &[&str], &str); 7] = [
     ("SystemTime::now", &["settlement-gateway/src/"], "settlement-gateway/src/base/clock.rs"),
 ];
 
-/// No code bypasses the modules of `WRAPPED`.
+/// Checks that no code bypasses the wrapper modules in `WRAPPED`.
 pub fn check_wrapped(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in tree.texts_ending(".rs") {
@@ -84,8 +85,8 @@ pub fn check_wrapped(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Every source file opens with `//!`, keeps to [`LINES_MAX`], and is not called `mod.rs`; every
-/// crate has one binary of public tests, `tests/it`.
+/// Checks that every source file starts with `//!`, has at most [`LINES_MAX`] lines and is not
+/// named `mod.rs`, and that each crate's only integration test binary is `tests/it`.
 pub fn check_layout(tree: &Tree) -> Vec<Finding> {
     check_layout_with(tree, &LONGER)
 }

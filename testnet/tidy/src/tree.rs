@@ -1,4 +1,4 @@
-//! The files of the repository that the checks read, as text in memory.
+//! An in-memory copy of the repository's files, for the checks to read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -6,26 +6,26 @@ use std::{fs, io};
 
 use thiserror::Error;
 
-/// Folders whose inside nobody wrote by hand.
+/// Folders with generated content, which are not read.
 const SKIPPED: [&str; 4] = [".git", "target", "corpus", "artifacts"];
 
-/// Endings of the files whose text is kept; of all others only the name is.
+/// Extensions of the files whose text is loaded. Other files are listed by name only.
 const TEXT: [&str; 4] = ["rs", "toml", "md", "sh"];
 
-/// Why the tree could not be read.
+/// The reason why the repository could not be read.
 #[derive(Debug, Error)]
 pub enum ReadError {
     /// A folder or file could not be read.
     #[error("cannot read {}: {source}", path.display())]
     Unreadable {
-        /// What was being read.
+        /// The path that could not be read.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }
 
-/// Every file below the root: the text of sources, manifests and documents, the names of all.
+/// The paths of all files and folders, and the text of sources, manifests and documents.
 #[derive(Clone, Debug, Default)]
 pub struct Tree {
     texts: BTreeMap<String, String>,
@@ -44,7 +44,7 @@ impl Tree {
         Ok(tree)
     }
 
-    /// A tree made of texts, for tests of the checks.
+    /// Builds a tree from paths and their contents, for testing the checks.
     pub fn of(texts: &[(&str, &str)]) -> Self {
         let mut tree = Self::default();
         for (path, text) in texts {
@@ -87,22 +87,23 @@ impl Tree {
         self.paths.insert(path.to_owned());
     }
 
-    /// Whether a file or folder of this name is there; a path without a trailing `/`.
+    /// Whether a file or folder exists. `path` must have no trailing `/`.
     pub fn has(&self, path: &str) -> bool {
         self.paths.contains(path)
     }
 
-    /// The text of one file, if it is there and kept.
+    /// Returns a file's text, if it exists and was loaded.
     pub fn text(&self, path: &str) -> Option<&str> {
         self.texts.get(path).map(String::as_str)
     }
 
-    /// All names of files and folders, in order.
+    /// Iterates over all file and folder paths, in sorted order.
     pub fn paths(&self) -> impl Iterator<Item = &str> {
         self.paths.iter().map(String::as_str)
     }
 
-    /// The texts whose name ends with `ending` (`.rs`, `Cargo.toml`), in order of name.
+    /// Iterates over the paths that end with `ending` (`.rs`, `Cargo.toml`) and their text, in
+    /// sorted order.
     pub fn texts_ending(&self, ending: &str) -> impl Iterator<Item = (&str, &str)> {
         self.texts
             .iter()

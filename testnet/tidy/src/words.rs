@@ -1,11 +1,11 @@
-//! Words that are not used: marks of unfinished work, queues without a
-//! bound, and names that `docs/reference/glossary.md` has another word for.
+//! Checks for banned words: markers of unfinished work, unbounded queues, and names for which
+//! `docs/reference/glossary.md` has a different term.
 
 use crate::lex::{code, identifiers, is_test_path, production};
 use crate::{Finding, Tree};
 
-/// Marks of work that is not done, whole words, anywhere in a file. Written in two halves so that
-/// this list does not find itself.
+/// Markers of unfinished work, matched as whole words anywhere in a file. Each is split so that
+/// this list does not match itself.
 const UNFINISHED: [&str; 6] = [
     concat!("TO", "DO"),
     concat!("FIX", "ME"),
@@ -15,21 +15,21 @@ const UNFINISHED: [&str; 6] = [
     concat!("TB", "D"),
 ];
 
-/// Code that is not there yet, or was left there.
+/// Placeholder and debugging macros, each with advice for the report.
 const LEFT_BEHIND: [(&str, &str); 3] = [
     ("todo!", "write it, or leave the feature out"),
     ("unimplemented!", "write it, or leave the feature out"),
     ("dbg!", "take it out"),
 ];
 
-/// Queues of the standard library, which block a task and whose first kind has no bound. Tests may
-/// hand a thread's result over in one.
+/// Standard library channels, which block async tasks; `channel()` is also unbounded. Tests may use
+/// them to return a thread's result.
 const QUEUES: [&str; 2] = ["mpsc::channel()", "std::sync::mpsc"];
 
-/// Parts of names for queues without a bound.
+/// Substring of the names of unbounded queues.
 const NO_BOUND: &str = "unbounded";
 
-/// Words that no type, function, module or constant of ours has in its name, with the word to use.
+/// Words that are banned in item names, each with the term to use instead.
 const VOCABULARY: [(&str, &str); 10] = [
     ("warrant", "proof"),
     ("backlink", "previous"),
@@ -43,10 +43,10 @@ const VOCABULARY: [(&str, &str); 10] = [
     ("helpers", "the concept it is about"),
 ];
 
-/// Keywords after which a name of ours stands.
+/// Keywords that are followed by the name of a declared item.
 const DECLARES: [&str; 8] = ["struct", "enum", "trait", "type", "fn", "mod", "const", "static"];
 
-/// No file says that it is unfinished; no code is left behind; no queue is without a bound.
+/// Reports markers of unfinished work, placeholder macros and unbounded queues.
 pub fn check_unfinished(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for ending in [".rs", ".md", ".toml", ".sh"] {
@@ -84,7 +84,7 @@ pub fn check_unfinished(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// No name that we declare holds a word that the glossary replaces.
+/// Reports item names that contain a word for which the glossary has a different term.
 pub fn check_vocabulary(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in tree.texts_ending(".rs") {
@@ -105,7 +105,7 @@ pub fn check_vocabulary(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// The words of a name, in lower case: `read_frame` and `ReadFrame` are both read, frame.
+/// Splits a name into lower-case words: `read_frame` and `ReadFrame` both give `read`, `frame`.
 fn parts(name: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut after_lower = false;

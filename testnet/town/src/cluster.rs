@@ -1,8 +1,9 @@
 //! The `cluster` command: a highly available bank of three gateways on three PostgreSQL servers
 //! under Patroni and etcd, configured by the files in `docs/deploy`.
 //!
-//! Alone, it serves on loopback addresses until interrupted. With `--drill`, it runs again inside
-//! new Linux namespaces, where it can partition the hosts, and injects faults under load.
+//! By default, the cluster serves on loopback addresses until interrupted. With `--drill`, the
+//! command re-executes itself in new Linux namespaces, where it can partition the hosts, and
+//! injects faults under load.
 
 mod customers;
 mod database;
@@ -48,7 +49,7 @@ pub struct ClusterArgs {
     /// Empty directory for data and logs (default: a temporary one, removed on success).
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// Set by the drill when it runs itself inside its namespaces: the prepared directory.
+    /// Prepared data directory. Set by the drill when it re-executes itself in its namespaces.
     #[arg(long, hide = true, requires = "drill")]
     inside: Option<PathBuf>,
 }
@@ -110,7 +111,7 @@ pub fn run(args: &ClusterArgs) -> Result<ExitCode> {
 fn prepare(dir: &Path) -> Result<PathBuf> {
     std::fs::create_dir_all(dir)?;
     ensure!(dir.read_dir()?.next().is_none(), "it is not empty");
-    // Under root, the databases run as another user, who must reach their own directories.
+    // Under root, the databases run as another user, who must be able to traverse this directory.
     std::fs::set_permissions(dir, Permissions::from_mode(0o711))?;
     let dir = dir.canonicalize()?;
     // The path goes unquoted into URLs, YAML and connection strings.
@@ -120,7 +121,7 @@ fn prepare(dir: &Path) -> Result<PathBuf> {
     Ok(dir)
 }
 
-/// A closed terminal must not leave the servers running.
+/// Treats SIGHUP as an interrupt, so that closing the terminal does not leave servers running.
 fn interrupt_on_hangup() -> std::io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let mut hangup = runtime.block_on(async { signal(SignalKind::hangup()) })?;
@@ -134,7 +135,7 @@ fn interrupt_on_hangup() -> std::io::Result<()> {
 fn drill_in_namespaces(dir: &Path) -> Result<u8> {
     let mut command = network::in_namespaces(&std::env::current_exe()?);
     command.args(std::env::args_os().skip(1)).arg("--inside").arg(dir);
-    // The binaries are up to date, and Cargo has no network in there.
+    // Skip the rebuild: the binaries are up to date, and Cargo has no network in the namespaces.
     command.env("HUNDI_PROGRAMS_BUILT", "1");
     let status = network::wait_for_namespaces(command.spawn().context("cannot start unshare")?)?;
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(EXIT_NOT_HELD))

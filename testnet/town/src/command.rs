@@ -16,16 +16,16 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// An expectation did not hold.
+/// Exit code for a failed expectation.
 pub const EXIT_NOT_HELD: u8 = 1;
-/// Wrong usage.
+/// Exit code for a usage error.
 pub const EXIT_USAGE: u8 = 2;
-/// Something is missing on this machine.
+/// Exit code for a missing prerequisite, or another error that prevented the run.
 pub const EXIT_LACKS: u8 = 3;
-/// As shells have it for an interrupt.
+/// Exit code after an interrupt, following the shell convention of 128 + SIGINT.
 pub const EXIT_INTERRUPTED: u8 = 130;
 
-/// The commands of `hundi-town`. Keep in step with `hundi_programs::known_by`.
+/// The commands of `hundi-town`. Keep in sync with `hundi_programs::known_by`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Open a playground with a bank and three phones.
@@ -107,7 +107,7 @@ fn try_out(in_browser: bool) -> ExitCode {
     let runtime = hundi_node::runtime::start();
     let served = runtime.context("cannot start the runtime").and_then(|runtime| {
         runtime.block_on(async {
-            // A terminal that is closed must not leave the bank and the devices running.
+            // Handle SIGHUP too, so that closing the terminal stops the gateway and the devices.
             let mut hangup = signal(SignalKind::hangup())?;
             let table = Table::lay().await?;
             println!("The playground is ready: {}\nPress Ctrl-C to stop it.", table.url());
@@ -146,7 +146,7 @@ fn make_page(dir: Option<PathBuf>, quick: bool) -> ExitCode {
     }
 }
 
-/// Returns the command's own status.
+/// Runs `command` with a temporary PostgreSQL server, and returns the command's exit code.
 fn beside_postgres(command: &[OsString]) -> ExitCode {
     let run = || -> anyhow::Result<u8> {
         let server = Server::start(None)?;
@@ -196,8 +196,8 @@ pub fn lacks(error: &anyhow::Error) -> ExitCode {
     ExitCode::from(if interrupted { EXIT_INTERRUPTED } else { EXIT_LACKS })
 }
 
-/// An interrupt or termination signal makes everything that waits give up; what was started is
-/// stopped on the way out.
+/// Installs SIGINT and SIGTERM handlers that set the interrupt flag. Polling loops then fail, and
+/// child processes are stopped as their handles are dropped.
 pub fn listen_for_interrupts() -> std::io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let (mut stop, mut terminate) = {

@@ -20,32 +20,33 @@ use script::Script;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-/// How the demo runs.
+/// Options of a demo run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Makes the script.
+    /// PRNG seed from which the script is generated.
     pub seed: u64,
-    /// Villagers in both villages together.
+    /// Total number of villagers across both villages.
     pub villagers: usize,
-    /// Whether everything stays running.
+    /// Whether to leave the processes running after the demo.
     pub keep: bool,
-    /// Where its files go; a temporary directory otherwise.
+    /// Directory for data and logs. Defaults to a temporary directory.
     pub dir: Option<PathBuf>,
 }
 
-/// A demo that ran, to its end or to where it could not go on.
+/// The result of a demo run, which may have ended early on a failure.
 #[derive(Debug)]
 pub struct Demo {
-    /// What came out of it.
+    /// The measurements and checked expectations.
     pub report: Report,
-    /// What to do with what still runs or lies there, for people.
+    /// Closing message for the user: how to use the running processes, or where the logs are.
     pub afterwards: String,
 }
 
 /// Runs the demo.
 ///
 /// # Errors
-/// When something is missing on this machine, or a person interrupts. An expectation that does not hold is in the report instead.
+/// Fails if a prerequisite is missing, the cluster does not start, or on interruption. A failed
+/// expectation is recorded in the report instead.
 pub fn run(options: &Options) -> Result<Demo> {
     let progress = Progress::new(Instant::now());
     let binaries = Binaries::find()?;
@@ -75,7 +76,8 @@ pub fn run(options: &Options) -> Result<Demo> {
     Ok(Demo { report, afterwards })
 }
 
-/// The demo's directory, and again if it is ours to remove.
+/// Creates the demo's directory. Returns its path, and a second copy of the path if the directory
+/// is temporary and should be removed afterwards.
 fn directory(given: Option<&Path>) -> Result<(PathBuf, Option<PathBuf>)> {
     let Some(dir) = given else {
         let made = tempfile::Builder::new().prefix("hundi-demo-").tempdir();
@@ -99,7 +101,8 @@ fn remove(temporary: Option<&Path>) {
     }
 }
 
-/// Leaves everything running, or stops it and tidies up; says what a person can do next.
+/// Stops the cluster unless `--keep` is set, and removes the temporary directory after a successful
+/// run. Returns the closing message for the user.
 fn afterwards(
     options: &Options,
     world: World,

@@ -1,6 +1,7 @@
 //! Local clusters of real hundi processes, for demos and tests. [`town`] manages the processes,
-//! [`table`] is the playground, [`demo`] is the scripted demo, [`cluster`] is a highly available
-//! bank, and [`page`] builds the web wallet. [`command`] exposes them as `hundi-testnet` commands.
+//! [`playground`] is the interactive demo, [`demo`] is the scripted demo, [`cluster`] is a highly
+//! available bank, and [`page`] builds the web wallet. [`command`] exposes them as `hundi-testnet`
+//! commands.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

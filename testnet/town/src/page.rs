@@ -13,23 +13,24 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// What browsers run.
+/// The Rust compilation target for browsers.
 pub const TARGET: &str = "wasm32-unknown-unknown";
-/// Files that are shorter gain nothing.
+/// Minimum size of a file that is worth precompressing, in bytes.
 const PACKED_BYTES_MIN: usize = 256;
 
-/// What a phone has besides, and instead, of the wallet's files.
+/// Browser-specific assets, which extend or override the shared wallet's.
 static OWN: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/../../node/browser/page"));
-/// The packages that are compiled, and their files.
+/// The packages to compile to WebAssembly, with their output paths.
 const MODULES: [(&str, &str); 2] =
     [("hundi-browser", "hundi.wasm"), ("hundi-groups", "groups/groups.wasm")];
-/// Automerge asks for randomness, of which a browser gives a module none: node/groups/src/exports.rs answers.
+/// Cargo setting that selects the custom `getrandom` backend in `node/groups/src/exports.rs`.
+/// Automerge needs randomness, and a WebAssembly module has no built-in source.
 const RANDOMNESS: &str =
     r#"target.wasm32-unknown-unknown.rustflags=['--cfg', 'getrandom_backend="custom"']"#;
 
-/// LLVM options that make the compressed engine about a tenth smaller: calls compress better than
-/// inlined copies and functions. Scaling all inlining costs weakens the fixed bonus for a function's
-/// last call site.
+/// LLVM options that shrink the compressed engine by about a tenth, because calls compress better
+/// than inlined copies and functions. All inlining costs are scaled up to weaken LLVM's fixed bonus
+/// for inlining a function's last call site.
 const SIZE_OPTIONS: [(&str, u32); 6] = [
     ("max-store-memcpy", 1),
     ("max-store-memmove", 1),
@@ -39,18 +40,19 @@ const SIZE_OPTIONS: [(&str, u32); 6] = [
     ("inline-threshold", 1_500),
 ];
 
-/// Makes the page in `dir`, or brings it up to date. Cargo compiles in a folder of its own, so that nobody waits for it.
+/// Builds the web wallet into `dir`, replacing any previous build. Cargo uses a separate target
+/// directory, so that other builds are not blocked by its lock.
 ///
 /// # Errors
-/// When it cannot be compiled or written.
+/// Fails if compilation or writing fails, or if `dir` holds unrelated files.
 pub fn make(dir: &Path) -> Result<()> {
     make_with(dir, "page", Compression::best())
 }
 
-/// Like [`make`], for tests: it compiles in less time, and the page is larger.
+/// Like [`make`], but compiles faster and produces a larger wallet. Intended for tests.
 ///
 /// # Errors
-/// As for [`make`].
+/// See [`make`].
 pub fn make_quickly(dir: &Path) -> Result<()> {
     make_with(dir, "test-page", Compression::none())
 }
@@ -76,15 +78,15 @@ fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
         let script = str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(bare);
         write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes), level)?;
     }
-    // Whoever looks finds an old page or a new one, whole.
+    // Move the finished build into place, so that readers never see a mix of old and new files.
     if dir.exists() {
         fs::remove_dir_all(dir).with_context(|| format!("cannot replace {}", dir.display()))?;
     }
     fs::rename(&fresh, dir).with_context(|| format!("cannot write {}", dir.display()))
 }
 
-/// A script without its indentation and its lines of comment, which are a fifth of what a phone loads of it. Lines keep their numbers,
-/// and licences (`/*!`) stay.
+/// Strips indentation and comment lines from JavaScript, which saves a fifth of its download size.
+/// Preserves line numbers and licence comments (`/*!`).
 fn bare(script: &str) -> String {
     let mut is_inside = false;
     let line = |line: &str| {
@@ -119,7 +121,7 @@ fn write(path: &Path, bytes: &[u8], level: Compression) -> Result<()> {
     fs::write(&packed, packer.finish()?).with_context(failed)
 }
 
-/// Returns the [`SIZE_OPTIONS`] that this compiler knows, since they are not a stable interface.
+/// Returns the [`SIZE_OPTIONS`] that this compiler supports, since they are not a stable interface.
 fn size_options() -> impl Iterator<Item = String> {
     let help = Command::new("rustc").arg("-Cllvm-args=--help-hidden").output();
     let help = help.map(|it| String::from_utf8_lossy(&it.stdout).into_owned()).unwrap_or_default();
@@ -137,7 +139,7 @@ fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
         .arg("--manifest-path")
         .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.toml"));
     command.arg("--target-dir").arg(target);
-    // The linker leaves room in every address otherwise.
+    // Without `--compress-relocations`, the linker pads every relocated address to full width.
     command.args(["--crate-type", "cdylib", "--", "-Clink-arg=--compress-relocations"]);
     if (package, profile) == ("hundi-browser", "page") {
         command.args(size_options());

@@ -18,20 +18,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 
-/// The owners of the phones.
+/// Names of the phones' owners, in device order.
 const PEOPLE: [&str; 3] = ["Ravi's Tea", "Saraswati", "Meena's Fruit"];
-/// As many of them are in the valley, where the bank is; the others, and every copy, are on the hill.
+/// Number of devices in the valley village, where the bank is. All later devices, including clones,
+/// are in the hill village.
 const IN_VALLEY: usize = 2;
-/// Whose phone rides to the bank when it is sent.
+/// Index of the phone that acts as the courier to the bank.
 const COURIER: usize = 2;
-/// The device behind the people's is the hill's box. It is no phone: the page does not count it.
+/// Device index of the hill village's hub (box), which follows the phones. The UI's phone numbering
+/// skips it.
 const BOX: usize = PEOPLE.len();
 const FUND_MINOR: u64 = 500_000;
 const LIMIT_MINOR: u64 = 100_000;
 const VALLEY: Place = Place::At("valley");
 const HILL: Place = Place::At("hill");
 
-/// Only frames from this machine, and nothing from anywhere else.
+/// Content security policy: same-origin resources only, plus wallet frames from the loopback
+/// address.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
     frame-src http://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -48,15 +51,15 @@ pub struct Table {
 #[derive(Debug)]
 struct PlaygroundState {
     world: World,
-    /// Account and name, in the order of the phones.
+    /// Account id and owner name for each phone, in device order.
     accounts: Vec<(String, String)>,
     bank: bool,
-    /// Whether the two villages reach each other.
+    /// Whether the two villages are connected.
     road: bool,
     courier: CourierLocation,
 }
 
-/// Where the courier is.
+/// The courier's location.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum CourierLocation {
@@ -65,16 +68,16 @@ enum CourierLocation {
     Valley,
 }
 
-/// The device of a phone.
+/// Converts a phone's index in the UI to a device index, skipping the village hub.
 fn device(phone: usize) -> usize {
     phone.saturating_add(usize::from(phone >= BOX))
 }
 
 impl Table {
-    /// Starts a bank and two phones, with a page at a free port of this machine.
+    /// Starts a gateway, three phones and a village hub, and binds the UI to a free loopback port.
     ///
     /// # Errors
-    /// When a program does not do its part.
+    /// Fails if no port is free, a process does not start, or a setup request fails.
     pub async fn lay() -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await.context("no port is free")?;
         let address = listener.local_addr()?;
@@ -85,15 +88,15 @@ impl Table {
         Ok(Self { listener, address, laid: Arc::new(Mutex::new(laid)), _dir: dir })
     }
 
-    /// Where the page is.
+    /// Returns the URL of the playground's UI.
     pub fn url(&self) -> String {
         format!("http://{}/", self.address)
     }
 
-    /// Serves it until somebody stops that.
+    /// Serves the UI and its control API until the future is dropped.
     ///
     /// # Errors
-    /// When the listener fails.
+    /// Fails if the listener fails.
     pub async fn serve(self) -> Result<()> {
         let file = |kind: &'static str, text: &'static str| {
             get(move || async move {
@@ -133,11 +136,11 @@ impl Table {
     }
 }
 
-/// Opens an address in a browser, where there is a display.
+/// Opens `url` in the default browser, if there is a graphical display.
 pub fn show(url: &str) {
     if ["WAYLAND_DISPLAY", "DISPLAY"].iter().any(|it| std::env::var_os(it).is_some()) {
         let mut opener = Command::new("xdg-open");
-        // Whoever has none opens the printed address.
+        // Ignore failure: without `xdg-open`, the user can open the printed URL.
         drop(
             opener
                 .arg(url)
@@ -218,7 +221,7 @@ impl PlaygroundState {
         Ok(laid)
     }
 
-    /// Says who reaches whom.
+    /// Applies the connectivity implied by the bank, road and courier settings.
     fn place(&mut self) -> Result<()> {
         let place = |device| match self.courier {
             CourierLocation::Road if device == COURIER => Place::Nowhere,
@@ -230,7 +233,8 @@ impl PlaygroundState {
         if self.bank {
             return self.world.place(&everybody, Some(VALLEY));
         }
-        // Nobody reaches what is off: its place is told when it is on again.
+        // The gateway is stopped, so update only the devices. It gets its peer list when it
+        // restarts.
         self.world.place_devices(&everybody)
     }
 

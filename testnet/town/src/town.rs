@@ -1,5 +1,5 @@
-//! Local cluster harness. [`paths`] locates the binaries, [`process`] runs them, and [`answers`]
-//! models their responses. [`world`] connects a gateway and devices, [`disk`] injects storage
+//! Local cluster harness. [`paths`] locates the binaries, [`process`] runs them, and [`responses`]
+//! models their API responses. [`world`] connects a gateway and devices, [`disk`] injects storage
 //! faults, and [`postgres`] runs a temporary database. A run prints [`progress`] and ends in a
 //! [`report`] of its [expectations](expect).
 

@@ -36,8 +36,8 @@ mod station;
 pub(crate) fn start(config: Config) -> Result<(Handle, Events), StartError> {
     let (pump, handle, events) = Pump::new(0, config.radio.clone(), crate::pump::entropy()?);
     let (notes, notes_receiver) = mpsc::channel(NOTES_WINDOW);
-    // On one thread: a caller of libdbus may read what comes while it writes, and the task that
-    // hands answers out, on another thread, would not learn of an answer that was read so.
+    // Use a single thread: a libdbus call may read incoming messages while it writes, and a
+    // dispatch task on another thread would miss a reply that was read that way.
     let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
     // Keeps the event stream open until the driver has unregistered from BlueZ.
     let last = pump.events.clone();

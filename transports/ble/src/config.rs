@@ -3,22 +3,22 @@
 use hundi_transports::ble::radio;
 use hundi_transports::ble::scan::ScanConfig;
 
-/// Everything [`crate::start`] needs to know.
+/// Configuration for [`crate::start`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The adapter's name as BlueZ gives it (`hci0`), or `None`: `hci0` if it is there, else the
-    /// first one.
+    /// BlueZ adapter name, such as `hci0`. `None` selects the first adapter by name.
     pub adapter: Option<String>,
-    /// Whether to switch the adapter on when it is off. Else that is said, and waited for.
+    /// Whether to power the adapter on if it is off. If `false`, the transport reports the error
+    /// and waits.
     pub power_on: bool,
-    /// Whether to offer and use L2CAP channels. Without them everything goes over GATT.
+    /// Whether to offer and use L2CAP channels. If `false`, all traffic uses GATT.
     pub channels: bool,
-    /// How the radio takes part.
+    /// Settings of the radio state machine.
     pub radio: radio::Config,
 }
 
 impl Config {
-    /// For the network of this name, on any adapter.
+    /// Returns the default configuration for the network with this tag, on any adapter.
     pub fn new(network: &[u8]) -> Self {
         let mut radio = radio::Config::new(network);
         radio.scan = ScanConfig::bluez();

@@ -2,67 +2,67 @@
 
 use thiserror::Error;
 
-/// Why the adapter cannot be used. It is tried again by itself.
+/// Reason why the Bluetooth adapter is unusable. The transport retries automatically.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum AdapterError {
-    /// There is no D-Bus to find BlueZ on.
+    /// The system D-Bus is unreachable.
     #[error("the system D-Bus cannot be reached ({reason}): start dbus-daemon")]
     NoBus {
-        /// What D-Bus said.
+        /// The D-Bus error message.
         reason: String,
     },
-    /// BlueZ's daemon is not there.
+    /// The BlueZ daemon is not running.
     #[error("bluetoothd is not running: install bluez and start the bluetooth service")]
     NoDaemon,
-    /// The daemon was restarted: everything that was registered with it is gone.
+    /// The BlueZ daemon restarted and lost all registrations.
     #[error("bluetoothd was restarted")]
     DaemonRestarted,
-    /// There is no such adapter.
+    /// No matching adapter exists.
     #[error("{}", no_adapter(wanted.as_deref(), there))]
     NoAdapter {
-        /// The one that was asked for by name.
+        /// Name of the requested adapter, if one was configured.
         wanted: Option<String>,
-        /// Those that are there.
+        /// Names of the available adapters.
         there: Vec<String>,
     },
-    /// The adapter was there and is gone.
+    /// The adapter was removed while in use.
     #[error("adapter {name} was removed: plug it in again")]
     Removed {
-        /// Its name.
+        /// The adapter's name.
         name: String,
     },
-    /// The adapter is switched off.
+    /// The adapter is powered off.
     #[error(
         "adapter {name} is off: run `bluetoothctl power on`; if that fails, `rfkill unblock \
          bluetooth`"
     )]
     PoweredOff {
-        /// Its name.
+        /// The adapter's name.
         name: String,
     },
-    /// The system does not let this program use BlueZ.
+    /// The process lacks permission to use Bluetooth.
     #[error("not permitted to use BlueZ ({reason}): add the user to the group bluetooth")]
     NotPermitted {
-        /// What BlueZ or D-Bus said.
+        /// The error message from BlueZ, D-Bus or the host application.
         reason: String,
     },
-    /// The adapter or BlueZ lacks something that is needed.
+    /// The adapter or BlueZ lacks a required feature.
     #[error(
         "adapter {name} cannot be used ({reason}): it needs Bluetooth 4.0 with LE, and BlueZ 5.50"
     )]
     NotSupported {
         /// The adapter's name.
         name: String,
-        /// What BlueZ said.
+        /// The error message from BlueZ or the host application.
         reason: String,
     },
-    /// BlueZ did not answer in time.
+    /// A BlueZ call timed out.
     #[error("BlueZ is not responding: if this persists, restart the bluetooth service")]
     NoAnswer,
-    /// BlueZ failed in another way.
+    /// Any other Bluetooth failure.
     #[error("BlueZ failed: {reason}")]
     Failed {
-        /// What it said.
+        /// The underlying error message.
         reason: String,
     },
 }

@@ -1,39 +1,42 @@
-//! Events that the Bluetooth transport reports to its driver.
+//! Events that the Bluetooth transport reports to its caller.
 
 use hundi_transports::link::{LinkEvent, LinkId};
 
 use crate::error::AdapterError;
 
-/// What the Bluetooth side reports. For each link: once `Up`, any number of `Message` (and at most
-/// one `First`, right behind `Up`), once `Down`.
+/// An event from the Bluetooth transport.
+///
+/// Each link produces one `Up`, at most one `First` directly after it, any number of `Message`s,
+/// and one `Down`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The adapter is in use.
+    /// The adapter is ready.
     On {
-        /// Its name.
+        /// The adapter's name.
         adapter: String,
-        /// The number (PSM) of this end's L2CAP channel, for the hint of a payment request.
+        /// PSM of the local L2CAP channel, to include in a payment request's Bluetooth hint.
         psm: Option<u16>,
     },
-    /// There is no adapter (any more); all links are gone. It is tried again by itself, and said
-    /// again only if the reason becomes another one.
+    /// The adapter is unavailable and all links have ended. The transport retries automatically,
+    /// and repeats this event only if the reason changes.
     Off(AdapterError),
-    /// The link whose `Up` comes right behind is one of a session: with the payee that was looked
-    /// for, or with a payer that has seen the session.
+    /// The next `Up` event is for a payment link: to the payee being searched for, or from a payer
+    /// that found the advertised session.
     Session {
-        /// The link.
+        /// The payment link.
         link: LinkId,
     },
-    /// A link came up, brought a message, or ended.
+    /// A link came up, received a message or went down.
     Link(LinkEvent),
-    /// The first message of a payer. It may be a repetition: it may only lead to what is harmless
-    /// twice.
+    /// A payer's first message arrived in the handshake. It may be a replay, so handle it
+    /// idempotently.
     First {
-        /// The link that brought it.
+        /// The link on which the message arrived.
         link: LinkId,
-        /// The offer.
+        /// The encoded payment offer.
         bytes: Vec<u8>,
     },
-    /// The payee was not found, or did not answer, in time. The payment may have arrived.
+    /// The payee was not found or did not respond before the timeout. The payment may still have
+    /// arrived.
     NoAnswer,
 }

@@ -1,4 +1,4 @@
-//! Driver API: a cloneable handle and an event receiver.
+//! Public API of a running transport: a cloneable handle and an event receiver.
 //!
 //! Messages go directly to their link's send queue. All other calls are commands to the owner task.
 
@@ -14,7 +14,7 @@ use tokio::sync::{Notify, mpsc};
 
 use crate::event::Event;
 
-/// What the owner task is asked to do.
+/// A command from a [`Handle`] to the owner task.
 #[derive(Debug)]
 pub(crate) enum Command {
     Hold([u8; 32]),
@@ -26,20 +26,20 @@ pub(crate) enum Command {
     Stop,
 }
 
-/// Why the Bluetooth side was not asked.
+/// Reason why a command could not be sent to the Bluetooth transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum AskError {
-    /// It has stopped.
+    /// The transport has stopped.
     #[error("the transport stopped")]
     Stopped,
 }
 
-/// The send windows of the links that are up. Written when a link comes or goes, read by senders;
-/// never held across an await.
+/// Send queues of the open links. The lock is written when a link opens or closes, read by senders,
+/// and never held across an await.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Windows {
     links: Arc<RwLock<HashMap<LinkId, mpsc::Sender<Vec<u8>>>>>,
-    /// Woken when something was put into a window.
+    /// Notified whenever a message is queued.
     pub(crate) filled: Arc<Notify>,
 }
 
@@ -57,8 +57,10 @@ impl Windows {
     }
 }
 
-/// Asks the Bluetooth side to do things. Cheap to clone; the transport stops when [`Handle::stop`]
-/// is called or every handle is gone.
+/// Handle for sending commands and messages to the Bluetooth transport.
+///
+/// Cloning is cheap. The transport stops when [`Handle::stop`] is called or all handles are
+/// dropped.
 #[derive(Clone, Debug)]
 pub struct Handle {
     commands: mpsc::Sender<Command>,
@@ -70,38 +72,43 @@ impl Handle {
         Handle { commands, windows }
     }
 
-    /// What this node holds has changed; 32 bytes that stand for it. Nodes that hold the same leave
-    /// each other alone.
+    /// Sets the digest of this node's replicated records. Nodes with equal digests are in sync and
+    /// normally do not connect to each other.
     ///
     /// # Errors
-    /// [`AskError`].
+    /// Returns [`AskError`] if the transport has stopped.
     pub async fn hold(&self, held: [u8; 32]) -> Result<(), AskError> {
         self.ask(Command::Hold(held)).await
     }
 
-    /// The number of the newest payment of this device that has no answer yet, if there is one:
-    /// nodes that hold the same are then asked for it, too, and for a newer one anew.
+    /// Sets the number of this device's newest unanswered payment, or `None` if there is none.
+    ///
+    /// While it is set, the node also connects to peers that are in sync, because they may hold the
+    /// receipt. A newer payment makes it contact them again.
     ///
     /// # Errors
-    /// [`AskError`].
+    /// Returns [`AskError`] if the transport has stopped.
     pub async fn await_answer(&self, newest: Option<u32>) -> Result<(), AskError> {
         self.ask(Command::Await(newest)).await
     }
 
-    /// Shows a session, whose payer is awaited, in place of the node; or, with `None`, no longer.
+    /// Advertises a payment session instead of the mesh beacon, so that the payer can connect.
+    /// `None` ends the session.
     ///
     /// # Errors
-    /// [`AskError`].
+    /// Returns [`AskError`] if the transport has stopped.
     pub async fn invite(&self, session: Option<(Session, LinkKey)>) -> Result<(), AskError> {
         self.ask(Command::Invite(session)).await
     }
 
-    /// Looks for a payee for so long and gives it the first message, as often as it takes until it
-    /// has answered. The message must be durable: it may have arrived whatever happens. The answer
-    /// is the first message of the link; without one [`Event::NoAnswer`] comes.
+    /// Searches for a payee for up to `within_ms` and sends it `first`, retrying until it responds.
+    ///
+    /// Persist the payment before this call, because the message may arrive whatever the outcome.
+    /// The response is the link's first message; without one, the transport emits
+    /// [`Event::NoAnswer`].
     ///
     /// # Errors
-    /// [`AskError`].
+    /// Returns [`AskError`] if the transport has stopped.
     pub async fn pay(
         &self,
         session: Session,
@@ -111,19 +118,20 @@ impl Handle {
         self.ask(Command::Pay { session, first, within_ms }).await
     }
 
-    /// The payer no longer waits. What has arrived has arrived.
+    /// Stops searching for the payee. The payment may already have been delivered.
     ///
     /// # Errors
-    /// [`AskError`].
+    /// Returns [`AskError`] if the transport has stopped.
     pub async fn stop_paying(&self) -> Result<(), AskError> {
         self.ask(Command::StopPaying).await
     }
 
-    /// Sends a message on a link; waits while the link's window is full. That it returns does not
-    /// mean that the message arrived.
+    /// Queues a message on a link, waiting while its send queue is full. Success does not imply
+    /// delivery.
     ///
     /// # Errors
-    /// `NoLink`, `TooLong`, `Empty`.
+    /// Returns `NoLink` if the link is not up, and `TooLong` or `Empty` for an invalid message
+    /// size.
     pub async fn send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
         let window = self.windows.get(link).ok_or(SendError::NoLink)?;
@@ -132,10 +140,10 @@ impl Handle {
         Ok(())
     }
 
-    /// Sends a message on a link, or says at once why not.
+    /// Queues a message on a link without waiting.
     ///
     /// # Errors
-    /// `NoLink`, `TooLong`, `Empty`, `Full`.
+    /// Returns `Full` if the send queue is full, and otherwise fails like [`Handle::send`].
     pub fn try_send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
         let window = self.windows.get(link).ok_or(SendError::NoLink)?;
@@ -147,26 +155,27 @@ impl Handle {
         Ok(())
     }
 
-    /// Waits until the link's window has room for one message, for callers of
-    /// [`Handle::try_send`]. Another sender may take the room first.
+    /// Waits until the link's send queue has room for one [`Handle::try_send`]. Another sender may
+    /// take the room first.
     ///
     /// # Errors
-    /// `NoLink`.
+    /// Returns `NoLink` if the link is not up.
     pub async fn writable(&self, link: LinkId) -> Result<(), SendError> {
         let window = self.windows.get(link).ok_or(SendError::NoLink)?;
         window.reserve().await.map(drop).map_err(|_| SendError::NoLink)
     }
 
-    /// Closes a link: what was accepted for sending goes out first. Its `Down` follows. An unknown
-    /// link is no error.
+    /// Closes a link after sending its queued messages; a `Down` event follows. Unknown links are
+    /// ignored.
     pub async fn close(&self, link: LinkId) {
-        // A stopped transport has closed every link.
+        // A stopped transport has already closed every link.
         let _ = self.ask(Command::Close { link }).await;
     }
 
-    /// Stops: closes all links with a goodbye. The receiver of events ends after the last one.
+    /// Closes all links gracefully and stops the transport. The event stream ends after the
+    /// remaining events.
     pub async fn stop(&self) {
-        // Already stopped.
+        // The command fails only if the transport has already stopped.
         let _ = self.ask(Command::Stop).await;
     }
 
@@ -175,17 +184,17 @@ impl Handle {
     }
 }
 
-/// The receiver of events. Not reading it is back-pressure: links stop reading too.
+/// Receiver of the transport's events. Unread events apply back-pressure by pausing all links.
 #[derive(Debug)]
 pub struct Events(pub(crate) mpsc::Receiver<Event>);
 
 impl Events {
-    /// The next event, or `None` after the transport stopped.
+    /// Waits for the next event. Returns `None` once the transport has stopped.
     pub async fn next(&mut self) -> Option<Event> {
         self.0.recv().await
     }
 
-    /// The next event if it is there already.
+    /// Returns the next event if one is queued, without waiting.
     pub fn try_next(&mut self) -> Option<Event> {
         self.0.try_recv().ok()
     }

@@ -1,7 +1,8 @@
-//! Driver for a radio that belongs to the embedding application, such as the Android app.
+//! Driver for a Bluetooth radio that belongs to the embedding application (the *host*), such as the
+//! Android app.
 //!
-//! The application reports facts and executes commands, both as frames that pass through a
-//! [`Host`]. Every decision is made here. `docs/protocol/ble.md` has the frame table.
+//! The host reports radio events and executes commands, both as frames that pass through a
+//! [`Host`]. This driver makes every decision. `docs/protocol/ble.md` has the frame table.
 
 use std::io;
 
@@ -23,15 +24,17 @@ mod tests;
 
 pub use host::Host;
 
-/// Starts the driver on the current tokio runtime. It runs until [`Handle::stop`], or until every
-/// handle or the event receiver is dropped; then it disconnects and stops scanning and advertising.
+/// Starts the driver on the current tokio runtime.
 ///
-/// A host serves one driver at a time: a later one begins when the earlier one has stopped, with
-/// the adapter state that was last reported. Android's limits replace those of `config` for scan
-/// starts and outstanding writes.
+/// The driver runs until [`Handle::stop`] is called, or all handles or the event receiver are
+/// dropped. It then disconnects and stops scanning and advertising.
+///
+/// A host serves one driver at a time: a second driver starts once the first has stopped, with the
+/// last reported adapter state. Android's limits on scan starts and outstanding writes override
+/// those in `config`.
 ///
 /// # Errors
-/// If there is no runtime, or the system gives no randomness.
+/// Fails outside a tokio runtime, or if the system's random number generator fails.
 pub fn start(config: Config, host: &Host) -> Result<(Handle, Events), StartError> {
     let runtime = tokio::runtime::Handle::try_current().map_err(io::Error::other)?;
     let (pump, handle, events) =

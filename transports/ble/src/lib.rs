@@ -4,7 +4,7 @@
 //! executes its outputs and feeds the results back, either with BlueZ on Linux ([`start()`]) or
 //! through an embedding application such as the Android app ([`hosted`]).
 //!
-//! A driver sends commands through a [`Handle`] and receives [`Events`]; no bluer types are
+//! The caller sends commands through a [`Handle`] and receives [`Events`]; no bluer types are
 //! exposed. `docs/protocol/ble.md` specifies the profile and the radio driver contract.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -16,17 +16,17 @@ use crate::limits::{COMMANDS_WINDOW, EVENTS_WINDOW, LINGER, MESSAGES_WINDOW};
 /// Time for a stopping driver to close its links and then their connections.
 const STOP_MS: u64 = 2 * LINGER.as_millis() as u64;
 
-/// The longest sleep between two calls to the radio.
+/// Maximum sleep between two calls to the radio state machine.
 const SLEEP_MS_MAX: u64 = 60_000;
 
-/// A radio and its queues to the layer above.
+/// The radio state machine, with the queues that connect it to the caller.
 pub(crate) struct Pump {
     pub(crate) radio: Radio,
     pub(crate) events: mpsc::Sender<Event>,
     commands: mpsc::Receiver<Command>,
     inputs: VecDeque<Input>,
-    /// Events that did not fit in the channel. All links are paused while there are any, which
-    /// bounds them.
+    /// Events that did not fit in the channel. All links are paused while this is non-empty, which
+    /// bounds its size.
     pending: VecDeque<Event>,
     paused: bool,
     windows: Windows,
@@ -37,11 +37,11 @@ pub(crate) struct Pump {
 /// A link's send queue.
 struct Outgoing {
     window: mpsc::Receiver<Vec<u8>>,
-    /// A message that found the link full.
+    /// A dequeued message to retry, because the link was full.
     head: Option<Vec<u8>>,
 }
 
-/// The seed of a radio's identifiers and keys.
+/// Generates the random seed for a radio's identifiers and keys.
 pub(crate) fn entropy() -> Result<[u8; 32], getrandom::Error> {
     let mut entropy = [0; 32];
     getrandom::fill(&mut entropy).map(|()| entropy)
@@ -72,12 +72,13 @@ impl Pump {
         self.inputs.push_back(input);
     }
 
-    /// Queues an event for the layer above.
+    /// Queues an event for the caller.
     pub(crate) fn emit(&mut self, event: Event) {
         self.pending.push_back(event);
     }
 
-    /// Waits for the layer above, the radio's deadline or the driver's own. Cancel safe.
+    /// Waits for a command, a queued message, room for events, or the earlier of the radio's
+    /// deadline and `deadline_ms`. Cancel safe.
     pub(crate) async fn wait(&mut self, now_ms: impl Fn() -> u64, deadline_ms: Option<u64>) {
         let deadlines = [self.radio.deadline(), self.stop_by_ms, deadline_ms];
         let due_ms = deadlines.into_iter().flatten().min().unwrap_or(u64::MAX);
@@ -90,13 +91,13 @@ impl Pump {
             }
             () = self.windows.filled.notified() => {}
             () = sleep(delay) => self.input(Input::Time),
-            // The next step uses the room.
+            // Only wake up; the next `step` delivers the pending events.
             _ = events.reserve(), if !self.pending.is_empty() => {}
             () = events.closed() => {}
         }
     }
 
-    /// Whether the driver should exit. `disconnected` says that it has no connections.
+    /// Returns whether the driver should exit. `disconnected` means that it has no connections.
     pub(crate) fn is_done(&self, now_ms: u64, disconnected: bool) -> bool {
         self.events.is_closed() || self.stop_by_ms.is_some_and(|by| disconnected || now_ms >= by)
     }
@@ -143,11 +144,12 @@ impl Pump {
                 }
             }
         };
-        // A driver that has stopped reading is not waited for.
+        // Do not wait for a caller that has stopped reading.
         let _ = timeout(LINGER, giving).await;
     }
 
-    /// Passes events up and messages down, as far as there is room.
+    /// Delivers pending events to the caller and queued messages to the radio, as far as each has
+    /// room.
     fn exchange(&mut self, now_ms: u64) {
         while let Some(event) = self.pending.pop_front() {
             if let Err(mpsc::error::TrySendError::Full(event)) = self.events.try_send(event) {
@@ -191,7 +193,7 @@ impl Pump {
         self.inputs.push_back(input);
     }
 
-    /// Links are paused while the driver above does not read.
+    /// Pauses all links while the caller has a backlog of events, and resumes them afterwards.
     fn press_back(&mut self) {
         let paused = !self.pending.is_empty();
         if paused != self.paused {
@@ -206,7 +208,8 @@ impl Pump {
         }
     }
 
-    /// Gives the radio what a link is to send, as far as it takes it. True if it took something.
+    /// Passes a link's queued messages to the radio until the link is full. Returns whether any
+    /// were accepted.
     fn drain(&mut self, now_ms: u64, link: LinkId) -> bool {
         let Some(outgoing) = self.links.get_mut(&link) else { return false };
         let mut taken = false;
@@ -217,7 +220,7 @@ impl Pump {
                     outgoing.head = Some(bytes);
                     break;
                 }
-                // The link ends; its last event says so.
+                // The link is closing, which its `Down` event will report.
                 Err(_) => {}
             }
         }

@@ -1,4 +1,4 @@
-//! Start-up of the platform's own driver.
+//! Start-up of the native Bluetooth driver.
 
 use std::io;
 
@@ -7,24 +7,26 @@ use thiserror::Error;
 use crate::config::Config;
 use crate::handle::{Events, Handle};
 
-/// Why nothing was started.
+/// Reason why the Bluetooth transport failed to start.
 #[derive(Debug, Error)]
 pub enum StartError {
-    /// The system gives no randomness.
+    /// The system's random number generator failed.
     #[error("cannot read random bytes: {0}")]
     Entropy(#[from] getrandom::Error),
-    /// The system gives no thread, or no reactor for it, or the platform has no driver.
+    /// The thread or async runtime is unavailable, or the platform has no native driver.
     #[error("cannot start the driver: {0}")]
     Thread(#[from] io::Error),
 }
 
-/// Starts the Bluetooth side, on a thread of its own. It runs until [`Handle::stop`], or until
-/// every handle or the receiver of events is gone, whatever becomes of adapter and daemon: without
-/// them [`crate::Event::Off`] says why, and they are used as soon as they are there.
+/// Starts the Bluetooth transport on its own thread.
+///
+/// The transport runs until [`Handle::stop`] is called, or all handles or the event receiver are
+/// dropped. A missing adapter or daemon is not fatal: the transport reports [`crate::Event::Off`]
+/// and resumes once they are available.
 ///
 /// # Errors
-/// If the system gives no randomness or no thread; nothing runs then. Always fails on platforms
-/// other than Linux, which use [`crate::hosted::start`].
+/// Fails, leaving nothing running, if randomness or a thread is unavailable. Always fails on
+/// platforms other than Linux, which use [`crate::hosted::start`].
 pub fn start(config: Config) -> Result<(Handle, Events), StartError> {
     #[cfg(target_os = "linux")]
     return crate::bluez::start(config);

@@ -5,12 +5,12 @@ use std::net::{IpAddr, SocketAddr};
 use libp2p::Multiaddr;
 use libp2p::multiaddr::Protocol;
 
-/// `/ip4/…/tcp/…` or `/ip6/…/tcp/…`.
+/// Converts a socket address to `/ip4/…/tcp/…` or `/ip6/…/tcp/…`.
 pub(crate) fn to_multiaddr(address: SocketAddr) -> Multiaddr {
     Multiaddr::from(address.ip()).with(Protocol::Tcp(address.port()))
 }
 
-/// The socket address of a TCP multiaddress, with or without a peer id behind it.
+/// Returns the socket address of a TCP multiaddress, ignoring a trailing peer id.
 pub(crate) fn from_multiaddr(address: &Multiaddr) -> Option<SocketAddr> {
     let mut parts = address.iter();
     let ip = match parts.next()? {
@@ -27,8 +27,8 @@ pub(crate) fn from_multiaddr(address: &Multiaddr) -> Option<SocketAddr> {
     }
 }
 
-/// Whether an address can be dialled as it stands. IPv6 link-local addresses need a scope, which
-/// multiaddresses do not carry.
+/// Returns whether an address can be dialled. IPv6 link-local addresses cannot, because
+/// multiaddresses do not carry their scope.
 pub(crate) fn is_dialable(address: SocketAddr) -> bool {
     let link_local = matches!(address.ip(), IpAddr::V6(ip) if ip.is_unicast_link_local());
     address.port() != 0 && !address.ip().is_unspecified() && !link_local

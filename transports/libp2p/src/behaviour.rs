@@ -22,7 +22,8 @@ use crate::limits::{
 };
 use crate::links::Links;
 
-/// Everything that runs on a connection. Limits come first: what they refuse, nobody else sees.
+/// The protocols that run on each connection. `limits` comes first, so that the others never see a
+/// connection that it refuses.
 #[derive(NetworkBehaviour)]
 pub(crate) struct Behaviour {
     limits: connection_limits::Behaviour,
@@ -32,7 +33,7 @@ pub(crate) struct Behaviour {
     pub(crate) mdns: Toggle<mdns::tokio::Behaviour>,
 }
 
-/// The topic that everyone of a network listens to.
+/// Returns the gossip topic to which all nodes of a network subscribe.
 pub(crate) fn topic(network_tag: &str) -> IdentTopic {
     IdentTopic::new(format!("hundi/{network_tag}"))
 }
@@ -78,9 +79,11 @@ impl Behaviour {
     }
 }
 
-/// Gossipsub: anonymous (what is carried is signed by its author, and the carrier is nobody's
-/// business), content-addressed, nothing forwarded before the driver's verdict. The mesh keeps the
-/// usual degree, so that up to a dozen peers are all in each other's mesh.
+/// Builds the gossipsub behaviour.
+///
+/// Messages are anonymous, because their authors sign the contents and relays stay private. They
+/// are content-addressed, and forwarded only after the driver validates them. The default mesh
+/// degree keeps up to a dozen peers fully connected.
 fn gossip(network_tag: &str) -> Result<Gossip, StartError> {
     let topics = HashSet::from([topic(network_tag).hash()]);
     Gossip::new_with_subscription_filter_and_transform(
@@ -103,7 +106,7 @@ fn gossip_config(network_tag: &str) -> Result<gossipsub::Config, StartError> {
         .history_length(GOSSIP_HISTORY)
         .flood_publish(true)
         .max_control_messages_sent(GOSSIP_IDS_MAX)
-        // Earlier releases announce more.
+        // Accept larger control messages than this node sends, because earlier releases send them.
         .max_control_message_size(GOSSIP_BYTES_MAX)
         .build()
         .map_err(|error| StartError::Parameters(error.to_string()))
@@ -113,7 +116,8 @@ fn gossip_config(network_tag: &str) -> Result<gossipsub::Config, StartError> {
 mod tests {
     use super::*;
 
-    /// Gossipsub refuses a longer announcement, and after some of them it is silent on that link for good.
+    /// Gossipsub rejects a larger control message, and after several it permanently stops gossiping
+    /// on that link.
     #[test]
     fn nobody_announces_more_than_the_others_take() {
         let config = gossip_config("test").unwrap();

@@ -7,30 +7,32 @@ use thiserror::Error;
 
 use crate::limits::{Limits, NETWORK_TAG_BYTES_MAX, REACH_MAX};
 
-/// The remote listen addresses that a node may dial and keep links with. While a node has such a
-/// list it dials every address on it, and refuses every link whose other end does not state an
-/// address on it. It models geography for tests on one machine; it is not a security boundary,
-/// because a peer states its own addresses.
+/// Allowlist of the remote listen addresses that a node may dial and keep links with.
+///
+/// A node with a reach list dials every address on it, and refuses peers that announce none of
+/// them. It simulates geography in tests on one machine. It is not a security boundary, because
+/// peers announce their own addresses.
 pub type ReachList = BTreeSet<SocketAddr>;
 
-/// Everything [`crate::start`] needs to know.
+/// Configuration for [`crate::start`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// TCP addresses to listen on; port 0 takes a free one, which [`crate::Event::Listening`] says.
+    /// TCP addresses to listen on. Port 0 selects a free port, which [`crate::Event::Listening`]
+    /// reports.
     pub listen: Vec<SocketAddr>,
-    /// Whether to look for peers with mDNS and to be found by it. Announces on every interface.
+    /// Whether to discover peers and announce this node with mDNS, on every interface.
     pub mdns: bool,
-    /// Names the network in every protocol name, so that two networks never mix: 1 to
-    /// [`NETWORK_TAG_BYTES_MAX`] bytes of `a-z`, `0-9` and `-`. Its meaning is the caller's.
+    /// Network identifier, included in every protocol name to keep networks separate: 1 to
+    /// [`NETWORK_TAG_BYTES_MAX`] bytes of `a-z`, `0-9` and `-`. Opaque to the transport.
     pub network_tag: String,
-    /// The reach list, or `None`: whoever is found or dials may have a link.
+    /// Allowlist of peer addresses. `None` allows links with any peer.
     pub reach: Option<ReachList>,
-    /// Limits; the defaults suit a phone.
+    /// Resource limits. The defaults suit a phone.
     pub limits: Limits,
 }
 
 impl Config {
-    /// A configuration that listens on `listen`, without mDNS and without a reach list.
+    /// Returns a configuration that listens on `listen`, without mDNS or a reach list.
     pub fn new(network_tag: impl Into<String>, listen: Vec<SocketAddr>) -> Self {
         Config {
             listen,
@@ -42,41 +44,41 @@ impl Config {
     }
 }
 
-/// Why a node's libp2p side did not start. All but `Listen` are a matter of configuration.
+/// Reason why the libp2p transport failed to start.
 #[derive(Debug, Error)]
 pub enum StartError {
-    /// The network tag is empty, too long or has other characters than `a-z`, `0-9` and `-`.
+    /// The network tag is empty, too long, or contains characters other than `a-z`, `0-9` and `-`.
     #[error("network tag {tag:?}: 1 to {NETWORK_TAG_BYTES_MAX} characters of a-z, 0-9 and -")]
     NetworkTag {
-        /// The tag.
+        /// The invalid tag.
         tag: String,
     },
-    /// An address cannot be listened on: taken, not of this machine, or not permitted.
+    /// A listen address is in use, not local or not permitted.
     #[error("cannot listen on {address}: {reason}")]
     Listen {
-        /// The address.
+        /// The address that could not be bound.
         address: SocketAddr,
-        /// What the system said.
+        /// The operating system's error message.
         reason: String,
     },
-    /// mDNS could not be started: no multicast, or no permission.
+    /// mDNS failed to start, because multicast is unavailable or not permitted.
     #[error("cannot start mDNS: {0}")]
     Mdns(std::io::Error),
-    /// The reach list is longer than this node keeps in contact with.
+    /// The reach list has too many addresses.
     #[error("reach list has {addresses} addresses; at most {REACH_MAX} are allowed")]
     ReachTooLong {
-        /// Its length.
+        /// Number of addresses in the list.
         addresses: usize,
     },
-    /// libp2p refused its own parameters; a defect of this crate.
+    /// libp2p rejected its parameters, which indicates a bug in this crate.
     #[error("libp2p: {0}")]
     Parameters(String),
 }
 
-/// Checks a network tag.
+/// Validates a network tag's length and characters.
 ///
 /// # Errors
-/// [`StartError::NetworkTag`].
+/// Returns [`StartError::NetworkTag`] if the tag is invalid.
 pub(crate) fn check_network_tag(tag: &str) -> Result<(), StartError> {
     let length = (1..=NETWORK_TAG_BYTES_MAX).contains(&tag.len());
     let characters = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';

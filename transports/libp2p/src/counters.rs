@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A counted limit. [`crate::Handle::limits_reached`] documents each.
+/// A limit whose hits are counted. [`crate::Handle::limits_reached`] documents each one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Limit {
     Links,
@@ -18,7 +18,7 @@ pub(crate) enum Limit {
     ListenAddresses,
 }
 
-/// The names are part of the API.
+/// Counter names, which are part of the public API.
 const NAMES: [(Limit, &str); 10] = [
     (Limit::Links, "links"),
     (Limit::Connections, "connections"),

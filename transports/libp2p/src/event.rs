@@ -6,12 +6,12 @@ use std::net::SocketAddr;
 use hundi_transports::link::{CloseReason, LinkId, LinkInfo};
 use thiserror::Error;
 
-/// Names one gossip message everywhere: the BLAKE3 hash of its bytes, so that copies collapse.
+/// Id of a gossip message: the BLAKE3 hash of its bytes, so that duplicates share an id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageId(pub [u8; 32]);
 
 impl MessageId {
-    /// The id of these bytes.
+    /// Computes the id of a message.
     pub fn of(bytes: &[u8]) -> Self {
         MessageId(*blake3::hash(bytes).as_bytes())
     }
@@ -24,129 +24,131 @@ impl fmt::Debug for MessageId {
     }
 }
 
-/// What the libp2p side reports. For each link: once `LinkUp`, any number of `Message` and
-/// `Gossip`, once `LinkDown`.
+/// An event from the libp2p transport.
+///
+/// Each link produces one `LinkUp`, any number of `Message` and `Gossip` events, and one
+/// `LinkDown`.
 #[derive(Debug)]
 pub enum Event {
-    /// This node can be dialled here.
+    /// The node started listening on an address.
     Listening {
-        /// The address, with the port that was taken.
+        /// The listen address, with the port that was actually bound.
         address: SocketAddr,
     },
-    /// This node can no longer be dialled here: the interface went away.
+    /// The node stopped listening on an address, because its interface went away.
     ListeningStopped {
-        /// The address.
+        /// The former listen address.
         address: SocketAddr,
     },
-    /// A link is usable.
+    /// A link is ready for use.
     LinkUp {
-        /// Its id, its handshake hash, who began it, the longest message.
+        /// The link's id, handshake hash, direction and maximum message size.
         info: LinkInfo,
-        /// The address that was dialled, or from which the other end dialled.
+        /// The remote address of the TCP connection.
         remote: SocketAddr,
-        /// The addresses that the other end says it listens on.
+        /// The listen addresses that the peer announced (unverified).
         listening: Vec<SocketAddr>,
     },
-    /// A whole message arrived on a link.
+    /// A complete message arrived on a link.
     Message {
-        /// The link.
+        /// The link on which the message arrived.
         link: LinkId,
         /// The message, never empty.
         bytes: Vec<u8>,
     },
-    /// A link is gone.
+    /// A link closed.
     LinkDown {
-        /// The link.
+        /// The link that closed.
         link: LinkId,
-        /// Why.
+        /// Reason why the link closed.
         reason: CloseReason,
     },
-    /// A gossip message arrived for the first time. It goes no further before
-    /// [`crate::Handle::validate`] accepts it.
+    /// A new gossip message arrived. It is forwarded only if [`crate::Handle::validate`] accepts
+    /// it.
     Gossip {
-        /// Its name for `validate`.
+        /// The id to pass to `validate`.
         message: MessageId,
-        /// The link of the peer that brought it, if it is still up.
+        /// The link to the peer that sent the message, if it is still up.
         link: Option<LinkId>,
-        /// The message.
+        /// The message contents.
         bytes: Vec<u8>,
     },
-    /// The node at an address that was dialled belongs to another network.
+    /// A dialled node belongs to another network.
     OtherNetwork {
-        /// The address.
+        /// The dialled address.
         address: SocketAddr,
     },
-    /// An address given to [`crate::Handle::dial`] brought no link.
+    /// A [`crate::Handle::dial`] did not result in a link.
     DialFailed {
-        /// The address.
+        /// The dialled address.
         address: SocketAddr,
-        /// Why, for a person.
+        /// Human-readable reason for the failure.
         reason: String,
     },
 }
 
-/// The driver's verdict on a gossip message.
+/// Result of the driver's validation of a gossip message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acceptance {
-    /// New and good: forward it.
+    /// The message is new and valid, so forward it.
     Accept,
-    /// Known, or not judged yet: do not forward it; nobody is at fault.
+    /// The message is a duplicate or cannot be validated yet. Drop it without penalising the peer.
     Ignore,
-    /// No honest peer forwards this: do not forward it and count it against the peer.
+    /// No honest peer would forward the message. Drop it and penalise the peer.
     Reject,
 }
 
-/// Why an address is not dialled.
+/// Reason why a dial was not started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DialError {
-    /// There is a reach list and the address is not on it.
+    /// A reach list is set and does not contain the address.
     #[error("{address} is not on the reach list")]
     NotReachable {
-        /// The address.
+        /// The rejected address.
         address: SocketAddr,
     },
-    /// The libp2p side stopped.
+    /// The transport has stopped.
     #[error("the transport stopped")]
     Stopped,
 }
 
-/// Why a gossip message was not published. It was heard by nobody.
+/// Reason why a gossip message was not sent to any peer.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum PublishError {
-    /// Longer than gossip carries: use links.
+    /// The message exceeds the gossip size limit. Send it over links instead.
     #[error("gossip message of {bytes} bytes; at most {bytes_max} are allowed")]
     TooLong {
-        /// Its length.
+        /// Size of the message, in bytes.
         bytes: usize,
-        /// The limit.
+        /// Maximum size, in bytes.
         bytes_max: usize,
     },
-    /// The same bytes were published or received a short while ago: nothing to do.
+    /// The same message was published or received recently. No action is needed.
     #[error("already published")]
     Known,
-    /// Nobody is there to hear it: reconciliation brings it to whoever comes.
+    /// No peer is subscribed. Later peers get the data through synchronisation.
     #[error("no peers")]
     NoPeers,
-    /// Queues to all peers are full: reconciliation brings it.
+    /// The queues to all peers are full. They get the data through synchronisation.
     #[error("all peers are busy")]
     Busy,
-    /// The libp2p side stopped.
+    /// The transport has stopped.
     #[error("the transport stopped")]
     Stopped,
 }
 
-/// Why a reach list was not taken; the old one stays.
+/// Reason why a reach list or peer list was rejected. The previous list stays in effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SetReachError {
-    /// Longer than this node keeps in contact with.
+    /// The list has too many addresses.
     #[error("reach list has {addresses} addresses; at most {addresses_max} are allowed")]
     TooLong {
-        /// Its length.
+        /// Number of addresses in the list.
         addresses: usize,
-        /// The limit.
+        /// Maximum number of addresses.
         addresses_max: usize,
     },
-    /// The libp2p side stopped.
+    /// The transport has stopped.
     #[error("the transport stopped")]
     Stopped,
 }

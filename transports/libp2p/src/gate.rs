@@ -25,7 +25,7 @@ use libp2p::swarm::{
 };
 use libp2p::{Multiaddr, PeerId};
 
-/// Gossipsub that lets peers subscribe to nothing but this network's topic.
+/// Gossipsub, with subscriptions restricted to this network's topic.
 pub(crate) type Gossip =
     gossipsub::Behaviour<gossipsub::IdentityTransform, gossipsub::WhitelistSubscriptionFilter>;
 type Inner = <Gossip as NetworkBehaviour>::ConnectionHandler;
@@ -33,7 +33,7 @@ type InnerIn = <Inner as ConnectionHandler>::FromBehaviour;
 type InnerInbound = <Inner as ConnectionHandler>::InboundProtocol;
 type Listen = SubstreamProtocol<InnerInbound, ()>;
 
-/// Gossipsub behind the gate.
+/// Wrapper that exposes only admitted connections to gossipsub.
 pub(crate) struct Gate {
     gossip: Gossip,
     listen: Listen,
@@ -48,8 +48,8 @@ struct Connection {
 }
 
 impl Gate {
-    /// Puts `gossip` behind the gate. `template` is configured like it and is used up to learn the
-    /// protocols that its handlers take.
+    /// Wraps `gossip`. `template` must have the same configuration, and is consumed to find out
+    /// which protocols gossipsub's handlers accept.
     pub(crate) fn new(gossip: Gossip, mut template: Gossip) -> Result<Self, ConnectionDenied> {
         let nowhere = Multiaddr::empty();
         let handler = template.handle_established_inbound_connection(
@@ -62,12 +62,12 @@ impl Gate {
         Ok(Gate { gossip, listen, connections: HashMap::new(), queue: VecDeque::new() })
     }
 
-    /// Gossipsub itself, for publishing and verdicts.
+    /// Returns the wrapped gossipsub behaviour, for publishing and reporting validation results.
     pub(crate) fn gossip(&mut self) -> &mut Gossip {
         &mut self.gossip
     }
 
-    /// Lets gossipsub see a connection. Unknown and open connections are left as they are.
+    /// Exposes a connection to gossipsub. Does nothing if it is unknown or already exposed.
     pub(crate) fn open(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.get_mut(&id).filter(|connection| !connection.open)
         else {
@@ -160,7 +160,7 @@ impl NetworkBehaviour for Gate {
                     self.gossip.on_swarm_event(FromSwarm::ConnectionClosed(closed));
                 }
             }
-            // An address of a TCP connection does not change, and a failed dial was never shown.
+            // TCP addresses never change, and gossipsub does not know about failed dials.
             FromSwarm::AddressChange(_) | FromSwarm::DialFailure(_) => {}
             other => self.gossip.on_swarm_event(other),
         }
@@ -188,11 +188,11 @@ impl NetworkBehaviour for Gate {
     }
 }
 
-/// What the gate tells a connection's handler.
+/// A message from the gate to a connection's handler.
 pub(crate) enum GateIn {
-    /// This connection is a link: run gossipsub's handler.
+    /// The connection was admitted as a link, so start this gossipsub handler.
     Open(Box<Inner>),
-    /// For gossipsub's handler.
+    /// An event to forward to the gossipsub handler.
     Inner(InnerIn),
 }
 
@@ -205,11 +205,11 @@ impl fmt::Debug for GateIn {
     }
 }
 
-/// A connection's handler: nothing, and gossipsub's once the gate is open.
+/// Connection handler that is idle until the gate opens, then delegates to gossipsub's handler.
 pub(crate) struct GateHandler {
     listen: Listen,
     inner: Option<Box<Inner>>,
-    /// The newest stream that the other end opened before the gate; gossipsub uses one.
+    /// The latest stream that the peer opened before the gate opened. Gossipsub uses only one.
     held: Option<<InnerInbound as InboundUpgradeSend>::Output>,
 }
 

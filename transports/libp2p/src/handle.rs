@@ -1,4 +1,4 @@
-//! Driver API: a cloneable handle and an event receiver.
+//! Public API of a running transport: a cloneable handle and an event receiver.
 //!
 //! Messages go directly to their link's send queue. All other calls are commands to the owner task.
 
@@ -16,11 +16,11 @@ use crate::event::{Acceptance, DialError, Event, MessageId, PublishError, SetRea
 use crate::limits::{GOSSIP_BYTES_MAX, REACH_MAX};
 use crate::listed::Listed;
 
-/// A DNS header with one question, then the question: PTR records of libp2p's service.
+/// An mDNS query: a DNS header and one question, for the PTR records of libp2p's service.
 const MDNS_QUERY: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
 const MDNS_GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(224, 0, 0, 251), 5353);
 
-/// What the owner task is asked to do.
+/// A command from a [`Handle`] to the owner task.
 #[derive(Debug)]
 pub(crate) enum Command {
     Dial { address: SocketAddr, reply: oneshot::Sender<Result<(), DialError>> },
@@ -32,8 +32,8 @@ pub(crate) enum Command {
     Stop,
 }
 
-/// The send windows of the links that are up. Written when a link comes or goes, read by senders;
-/// never held across an await.
+/// Send queues of the open links. The lock is written when a link opens or closes, read by senders,
+/// and never held across an await.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Windows(Arc<RwLock<HashMap<LinkId, mpsc::Sender<Vec<u8>>>>>);
 
@@ -51,7 +51,7 @@ impl Windows {
     }
 }
 
-/// What handles read without asking the owner task.
+/// State that handles read directly, without a command to the owner task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shared {
     pub(crate) windows: Windows,
@@ -60,8 +60,10 @@ pub(crate) struct Shared {
     pub(crate) has_mdns: bool,
 }
 
-/// Asks the libp2p side to do things. Cheap to clone; the transport stops when [`Handle::stop`] is
-/// called or every handle is gone.
+/// Handle for sending commands and messages to the libp2p transport.
+///
+/// Cloning is cheap. The transport stops when [`Handle::stop`] is called or all handles are
+/// dropped.
 #[derive(Clone, Debug)]
 pub struct Handle {
     commands: mpsc::Sender<Command>,
@@ -74,8 +76,11 @@ impl Handle {
         Handle { commands, shared, peer }
     }
 
-    /// Sends one mDNS query now, if mDNS is on. A device that mostly sleeps needs this, because
-    /// libp2p's own interval counts only time awake. This node and its neighbours all answer.
+    /// Sends one mDNS query immediately, if mDNS is enabled. This node and its neighbours all
+    /// respond.
+    ///
+    /// A device that mostly sleeps needs this, because libp2p's query interval counts only time
+    /// awake.
     pub fn query_neighbours(&self) {
         let send = || UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?.send_to(MDNS_QUERY, MDNS_GROUP);
         if self.shared.has_mdns
@@ -85,18 +90,20 @@ impl Handle {
         }
     }
 
-    /// This node's libp2p peer id, fresh at every start; for logs only.
+    /// Returns this node's libp2p peer id, for logging. It changes at every start.
     pub fn peer(&self) -> &str {
         &self.peer
     }
 
-    /// Whether the link is with one of the current [`Handle::set_peers`] addresses: this node dialled
-    /// the address, or the connection comes from its IP address and the peer states its port. A
-    /// stated address alone does not count, nor does the reach list.
+    /// Returns whether the link's peer is at one of the addresses given to [`Handle::set_peers`].
     ///
-    /// The answer is ready before [`Event::LinkUp`], and outlasts [`Event::LinkDown`]. It can change
-    /// without an event: when `set_peers` returns, and when a dial to a listed address finds a peer
-    /// that is already linked from another IP address.
+    /// That is the case if this node dialled the address, or if the connection comes from its IP
+    /// address and the peer announces its port. An announced address alone does not count, nor does
+    /// the reach list.
+    ///
+    /// The result is available from before [`Event::LinkUp`] until after [`Event::LinkDown`]. It
+    /// can change without an event: when `set_peers` returns, and when a dial to a listed address
+    /// finds a peer that is already linked from another IP address.
     pub fn is_listed(&self, link: LinkId) -> bool {
         self.shared.listed.is_listed(link)
     }
@@ -120,13 +127,15 @@ impl Handle {
         self.shared.counters.snapshot()
     }
 
-    /// Dials an address once, whoever listens there. The outcome is an event:
-    /// [`Event::LinkUp`] or [`Event::DialFailed`]. An address that already has a link gets no
-    /// second one and no event. The dial does not wait after an eviction, and the link is never
-    /// closed to make room for another mDNS neighbour.
+    /// Dials an address once, accepting any peer there. The result arrives as [`Event::LinkUp`] or
+    /// [`Event::DialFailed`].
+    ///
+    /// An address that already has a link gets no second link and no event. The dial ignores the
+    /// wait after an eviction, and the link is never closed to make room for another mDNS
+    /// neighbour.
     ///
     /// # Errors
-    /// [`DialError`].
+    /// Returns [`DialError`] if the reach list excludes the address or the transport has stopped.
     pub async fn dial(&self, address: SocketAddr) -> Result<(), DialError> {
         let (reply, answer) = oneshot::channel();
         let command = Command::Dial { address, reply };
@@ -134,21 +143,22 @@ impl Handle {
         answer.await.map_err(|_| DialError::Stopped)?
     }
 
-    /// Sends a message on a link; waits while the link's window is full. That it returns does not
-    /// mean that the message arrived.
+    /// Queues a message on a link, waiting while its send queue is full. Success does not imply
+    /// delivery.
     ///
     /// # Errors
-    /// `NoLink`, `TooLong`, `Empty`.
+    /// Returns `NoLink` if the link is not up, and `TooLong` or `Empty` for an invalid message
+    /// size.
     pub async fn send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
         let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
         window.send(bytes).await.map_err(|_| SendError::NoLink)
     }
 
-    /// Sends a message on a link, or says at once why not.
+    /// Queues a message on a link without waiting.
     ///
     /// # Errors
-    /// `NoLink`, `TooLong`, `Empty`, `Full`.
+    /// Returns `Full` if the send queue is full, and otherwise fails like [`Handle::send`].
     pub fn try_send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
         let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
@@ -158,30 +168,31 @@ impl Handle {
         })
     }
 
-    /// Waits until the link's window has room for one message, for callers of
-    /// [`Handle::try_send`]. Another sender may take the room first.
+    /// Waits until the link's send queue has room for one [`Handle::try_send`]. Another sender may
+    /// take the room first.
     ///
     /// # Errors
-    /// `NoLink`.
+    /// Returns `NoLink` if the link is not up.
     pub async fn writable(&self, link: LinkId) -> Result<(), SendError> {
         let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
         window.reserve().await.map(drop).map_err(|_| SendError::NoLink)
     }
 
-    /// Closes a link: what was accepted for sending goes out first, within
-    /// [`crate::limits::GOODBYE_TIMEOUT`]. Its [`Event::LinkDown`] follows. An unknown link is no
-    /// error.
+    /// Closes a link after sending its queued messages, for at most
+    /// [`crate::limits::GOODBYE_TIMEOUT`]. [`Event::LinkDown`] follows. Unknown links are ignored.
     pub async fn close(&self, link: LinkId) {
-        // A stopped transport has closed every link.
+        // A stopped transport has already closed every link.
         let _ = self.commands.send(Command::Close { link }).await;
     }
 
-    /// Publishes a gossip message to all linked peers. A peer whose link came up a moment ago may
-    /// not be known to listen yet, here or further on, and hears nothing: gossip is for speed, and
-    /// the session that a new link begins with is what brings everything.
+    /// Publishes a gossip message to all linked peers.
+    ///
+    /// Delivery is best effort: a newly linked peer, here or further along, misses the message if
+    /// its subscription has not arrived yet. Gossip only reduces latency; the synchronisation at
+    /// the start of each link delivers everything.
     ///
     /// # Errors
-    /// [`PublishError`].
+    /// Returns [`PublishError`] if the message was sent to no peer.
     pub async fn publish(&self, bytes: Vec<u8>) -> Result<MessageId, PublishError> {
         if bytes.len() > GOSSIP_BYTES_MAX {
             let (bytes, bytes_max) = (bytes.len(), GOSSIP_BYTES_MAX);
@@ -193,19 +204,18 @@ impl Handle {
         answer.await.map_err(|_| PublishError::Stopped)?
     }
 
-    /// Answers an [`Event::Gossip`]. A message that gets no answer goes no further; a late or
-    /// repeated answer does nothing.
+    /// Reports the validation result for an [`Event::Gossip`]. A message without a result is not
+    /// forwarded. Late or repeated results are ignored.
     pub async fn validate(&self, message: MessageId, verdict: Acceptance) {
         // A stopped transport forwards nothing.
         let _ = self.commands.send(Command::Validate { message, verdict }).await;
     }
 
-    /// Replaces the reach list, or removes it. When this returns, links that are no longer
-    /// reachable are being closed (their [`Event::LinkDown`] follows at once) and new addresses are
-    /// being dialled.
+    /// Replaces the reach list, or removes it with `None`. On return, excluded links are being
+    /// closed (their [`Event::LinkDown`] follows immediately) and new addresses are being dialled.
     ///
     /// # Errors
-    /// [`SetReachError`].
+    /// Returns [`SetReachError`] if the list is too long or the transport has stopped.
     pub async fn set_reach(&self, reach: Option<ReachList>) -> Result<(), SetReachError> {
         let addresses = reach.as_ref().map_or(0, ReachList::len);
         if addresses > REACH_MAX {
@@ -217,11 +227,11 @@ impl Handle {
         answer.await.map_err(|_| SetReachError::Stopped)
     }
 
-    /// Names nodes to keep in contact with besides whoever else is met: they are dialled again and again, and a reach list
-    /// leaves them in.
+    /// Sets the persistent peers, which are redialled whenever they have no link and are exempt
+    /// from the reach list. Other peers may still connect.
     ///
     /// # Errors
-    /// [`SetReachError`].
+    /// Returns [`SetReachError`] if the list is too long or the transport has stopped.
     pub async fn set_peers(&self, peers: ReachList) -> Result<(), SetReachError> {
         let addresses = peers.len();
         if addresses > REACH_MAX {
@@ -233,24 +243,25 @@ impl Handle {
         answer.await.map_err(|_| SetReachError::Stopped)
     }
 
-    /// Stops: closes all links with a goodbye. The receiver of events ends after the last one.
+    /// Closes all links gracefully and stops the transport. The event stream ends after the
+    /// remaining events.
     pub async fn stop(&self) {
-        // Already stopped.
+        // The command fails only if the transport has already stopped.
         let _ = self.commands.send(Command::Stop).await;
     }
 }
 
-/// The receiver of events. Not reading it is back-pressure: links stop reading too.
+/// Receiver of the transport's events. Unread events apply back-pressure: links stop reading.
 #[derive(Debug)]
 pub struct Events(pub(crate) mpsc::Receiver<Event>);
 
 impl Events {
-    /// The next event, or `None` after the transport stopped.
+    /// Waits for the next event. Returns `None` once the transport has stopped.
     pub async fn next(&mut self) -> Option<Event> {
         self.0.recv().await
     }
 
-    /// The next event if it is there already.
+    /// Returns the next event if one is queued, without waiting.
     pub fn try_next(&mut self) -> Option<Event> {
         self.0.try_recv().ok()
     }

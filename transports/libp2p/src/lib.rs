@@ -2,8 +2,8 @@
 //!
 //! An owner task runs the swarm: TCP, Noise, Yamux, identify, optional mDNS, gossipsub, and a
 //! stream protocol with one long-lived link per pair of peers. Each start generates a new identity.
-//! A driver sends commands through a [`Handle`] and receives [`Events`]; no libp2p types are
-//! exposed. Payloads are opaque, and the driver decides which gossip to forward.
+//! The caller (the *driver*) sends commands through a [`Handle`] and receives [`Events`]; no libp2p
+//! types are exposed. Payloads are opaque, and the driver decides which gossip to forward.
 //!
 //! [`opening::decode`] is the fuzzing entry point for the opening handshake. Those for frames and
 //! signals are in `hundi-transports`. `docs/protocol/links.md` specifies the wire formats.

@@ -8,23 +8,24 @@ use core::time::Duration;
 use hundi_transports::limits::MESSAGE_BYTES_MAX;
 use hundi_transports::rate::Rate;
 
-/// What a driver may set. [`Limits::default`] is for a phone or laptop in a village.
+/// Configurable resource limits. [`Limits::default`] suits a phone or laptop on a local network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Links held at once. Each costs two queues and the sessions above it; a market square on one
-    /// Wi-Fi network has some dozens of phones, and gossip reaches the rest.
+    /// Maximum number of simultaneous links. Each costs two queues and its sync sessions. A
+    /// market's Wi-Fi network has a few dozen phones, and gossip reaches the rest.
     pub links: u32,
-    /// Connections that one IP address may open, so that one device cannot keep this one busy with
-    /// handshakes (0.3 ms each). A village behind one address redials at most 64 × once in five
-    /// seconds while it cannot be reached.
+    /// Rate limit on new connections per IP address, so that one device cannot keep this node busy
+    /// with handshakes (0.3 ms each). Allows 64 nodes behind one address to redial every five
+    /// seconds.
     pub connections_per_address: Rate,
-    /// Bytes that one link may bring in. A first meeting moves some megabytes; the excess waits in
-    /// the sender (back-pressure), it is not lost.
+    /// Rate limit on inbound bytes per link. A first synchronisation transfers a few megabytes.
+    /// Excess is delayed by back-pressure, not dropped.
     pub bytes_per_link: Rate,
-    /// Messages that one link may bring in: bounds the work per message, which the bytes do not.
+    /// Rate limit on inbound messages per link, which bounds the work caused by many small
+    /// messages.
     pub messages_per_link: Rate,
-    /// Gossip messages that one link may bring in. The excess is ignored; reconciliation brings
-    /// what was lost by it. A busy market makes a few payments per second in all.
+    /// Rate limit on inbound gossip messages per link. Excess is dropped, and recovered by
+    /// synchronisation. A busy market makes a few payments per second in total.
     pub gossip_per_link: Rate,
 }
 
@@ -40,113 +41,118 @@ impl Default for Limits {
     }
 }
 
-/// Connections at the Noise and Yamux handshake at once, each way: twice a busy minute's arrivals
-/// would queue in the listen backlog instead.
+/// Maximum number of connections in the Noise and Yamux handshake, per direction.
 pub const PENDING_CONNECTIONS: u32 = 64;
 
-/// Connections with one peer at once. One is kept; both ends dialling at the same moment, twice,
-/// is the most that an honest pair produces.
+/// Maximum number of simultaneous connections with one peer. Only one is kept; honest peers reach
+/// four only if both dial twice at the same moment.
 pub const CONNECTIONS_PER_PEER: u32 = 4;
 
-/// Connections that are not links yet (the opening exchange is under way), beyond the links.
+/// Number of connections allowed beyond the link limit, for those still in the opening handshake.
 pub const OPENING_CONNECTIONS: u32 = 32;
 
-/// IP addresses whose connection rate is remembered. A bucket that is full again is forgotten;
-/// when this many are not, strangers' addresses have to wait.
+/// Maximum number of IP addresses tracked by the connection rate limiter. Entries whose token
+/// bucket has refilled are evicted; if there are none, new addresses are refused.
 pub const RATED_ADDRESSES_MAX: usize = 1_024;
 
-/// Time for the opening exchange, from the connection to both verdicts: a few round trips on the
-/// slowest network that TCP still works on.
+/// Timeout of the opening handshake, from connecting to both admission decisions. Allows a few
+/// round trips on the slowest usable TCP network.
 pub const OPENING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A silent link says that it is there this often.
+/// Idle time after which a link sends a keep-alive.
 pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// A link that brings nothing for this long is gone: three keep-alives were lost.
+/// Receive timeout of a link, equal to three missed keep-alives.
 pub const SILENCE_MAX: Duration = Duration::from_secs(15);
 
-/// Time for the other end to take a goodbye, and what was accepted before it, when a link closes.
+/// Time that a closing link allows for the peer to receive the queued messages and the goodbye.
 pub const GOODBYE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Messages accepted for sending on one link that the network has not taken yet: enough to keep a
-/// fast link busy between two wake-ups, and half a megabyte at most.
+/// Capacity of each link's send queue, in messages: enough to keep a fast link busy between task
+/// wake-ups, and at most half a megabyte.
 pub const SEND_WINDOW_MESSAGES: usize = 8;
 
-/// Events that wait for the driver. Links stop reading, and the swarm is no longer polled, when it
-/// falls behind by more.
+/// Capacity of the event queue to the driver. When it is full, links stop reading and the swarm is
+/// not polled.
 pub const EVENTS_WINDOW: usize = 64;
 
-/// Commands that wait for the owner task; senders wait when it is full.
+/// Capacity of the owner task's command queue. Callers wait while it is full.
 pub const COMMANDS_WINDOW: usize = 64;
 
-/// Listen addresses that a peer may state in its opening message: one per interface and family.
+/// Maximum number of listen addresses in an opening message. A node has one per interface and
+/// address family.
 pub const LISTEN_ADDRESSES_MAX: usize = 8;
 
-/// Bytes of the longest network tag.
+/// Maximum length of a network tag, in bytes.
 pub const NETWORK_TAG_BYTES_MAX: usize = 64;
 
-/// Bytes of one gossip message: fresh entries with what is needed to verify them. The largest
-/// record of the layer above is 16 KiB.
+/// Maximum size of a gossip message, in bytes. A message holds new log entries and the records that
+/// verify them; the largest record is 16 KiB.
 pub const GOSSIP_BYTES_MAX: usize = 32 * 1024;
 
-/// Gossip messages that wait for the driver's verdict. Older ones lose theirs and are not
-/// forwarded; gossipsub itself keeps them no longer than [`GOSSIP_HISTORY`] heartbeats.
+/// Maximum number of gossip messages awaiting validation. Beyond this the oldest are dropped
+/// without being forwarded. Gossipsub itself keeps them for only [`GOSSIP_HISTORY`] heartbeats.
 pub const GOSSIP_PENDING_MAX: usize = 1_024;
 
-/// Heartbeats (one per second) for which gossipsub keeps a message that it may have to forward.
+/// Number of heartbeats (one per second) for which gossipsub caches a message for forwarding.
 pub const GOSSIP_HISTORY: usize = 20;
 
-/// Messages that are announced or asked for at once: gossipsub takes 16 KiB of such control data, and every id has 34 bytes.
+/// Maximum number of message ids announced or requested at once. Gossipsub accepts 16 KiB of
+/// control data, and each id takes 34 bytes.
 pub const GOSSIP_IDS_MAX: usize = 450;
 
-/// How long a gossip message is remembered as seen. Content addressed: the same bytes come through
-/// again after it, and the driver knows them by then.
+/// Lifetime of gossipsub's duplicate cache. A later copy is delivered again, and the driver must
+/// recognise it.
 pub const GOSSIP_SEEN: Duration = Duration::from_secs(120);
 
-/// Rejected gossip messages that one link may bring before it is closed. A peer of an honest
-/// program never brings one, so this is only room for disagreement between versions.
+/// Rate of rejected gossip messages above which a link is closed. Honest peers send none, so this
+/// only allows for differences between versions.
 pub const GOSSIP_REJECTS: Rate = Rate { per_second: 1, burst: 16 };
 
-/// First wait before an address is dialled again.
+/// Initial backoff before an address is redialled.
 pub const REDIAL_FIRST: Duration = Duration::from_millis(200);
 
-/// A link that ended sooner did not work, however it began: the next dial waits as after a failure.
+/// Minimum lifetime of a link that resets the redial backoff. A shorter link counts as a failed
+/// dial.
 pub const LINK_LASTS: Duration = Duration::from_secs(5);
 
-/// Longest wait before an address is dialled again. Courier and village meet within this.
+/// Maximum backoff before an address is redialled, which bounds how long nodes in range take to
+/// reconnect.
 pub const REDIAL_MAX: Duration = Duration::from_secs(5);
 
-/// Addresses on a reach list.
+/// Maximum number of addresses in a reach list or peer list.
 pub const REACH_MAX: usize = 256;
 
-/// Addresses learnt by mDNS that are kept and dialled. Anyone on the LAN can announce any number;
-/// beyond this they take turns.
+/// Maximum number of mDNS addresses that are kept and dialled. Anyone on the LAN can announce any
+/// number, so further addresses displace existing ones.
 pub const DISCOVERED_MAX: usize = 256;
 
-/// mDNS neighbours that this node dials at once. With as many inbound links on average, a phone
-/// stays below the 32 that it serves, and a random graph of this degree is connected.
+/// Maximum number of mDNS neighbours that this node dials at once. With as many inbound links on
+/// average, a phone stays below the 32 that it serves, and a random graph of this degree is
+/// connected.
 pub(crate) const NEIGHBOURS_DIALLED_MAX: usize = 12;
 
-/// Shortest time between two rotations, and the shortest life of a rotated link. Each rotation
-/// costs a handshake and a first session.
+/// Minimum interval between replacing one neighbour link with another (a rotation), and the minimum
+/// age of the replaced link. Each rotation costs a handshake and an initial synchronisation.
 pub(crate) const ROTATION_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Mean wait before linking again with a peer after an eviction or a refusal as full. An earlier
-/// link would only evict another.
+/// Mean wait before relinking with a peer that evicted this node or was full. Relinking sooner
+/// would only evict another node.
 pub(crate) const EVICTION_WAIT: Duration = Duration::from_secs(60);
 
-/// A peer that still answers this long after its goodbye was not shutting down.
+/// Time allowed for a peer to shut down. One that still responds this long after its goodbye closed
+/// the link deliberately.
 pub(crate) const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
 
 /// Interval at which a listed address is checked for a restart during [`EVICTION_WAIT`]. A probe
 /// costs one Noise handshake and evicts nobody.
 pub(crate) const RESTART_PROBE_INTERVAL: Duration = Duration::from_secs(20);
 
-/// Interval between mDNS queries, which bounds discovery after a network heals. Any answer restarts
-/// the interval, so a crowd sends about as many queries as one node.
+/// Interval between mDNS queries, which bounds the discovery time after a network outage. Any
+/// response restarts the interval, so many nodes send about as many queries as one.
 pub(crate) const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Closed links for which [`crate::Handle::is_listed`] still answers: far more than fit in
+/// Number of closed links that [`crate::Handle::is_listed`] remembers: far more than fit in
 /// [`EVENTS_WINDOW`] and a driver's batch of events.
 pub(crate) const CLOSED_LINKS_REMEMBERED: usize = 1_024;
 

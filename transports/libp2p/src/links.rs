@@ -26,11 +26,11 @@ use crate::address::from_multiaddr;
 use crate::counters::{Counters, Limit};
 use crate::limits::RATED_ADDRESSES_MAX;
 
-/// What the stream protocol reports to the owner.
+/// An event from the link stream protocol to the owner task.
 pub(crate) enum LinksEvent {
-    /// The connection's one stream is there.
+    /// The connection's link stream was negotiated.
     Stream { connection: ConnectionId, stream: Stream },
-    /// The other end does not speak this network's protocol.
+    /// The peer does not support this network's protocol.
     Foreign { connection: ConnectionId },
 }
 
@@ -43,12 +43,12 @@ impl fmt::Debug for LinksEvent {
     }
 }
 
-/// Why an incoming connection is refused before its handshake.
+/// Error for an inbound connection that the per-address rate limit refuses before its handshake.
 #[derive(Debug, Error)]
 #[error("too many connections from one address")]
 struct TooManyConnections;
 
-/// The stream protocol of one network.
+/// Network behaviour that negotiates link streams and rate-limits inbound connections.
 pub(crate) struct Links {
     protocol: StreamProtocol,
     rate: Rate,
@@ -142,7 +142,7 @@ impl NetworkBehaviour for Links {
     }
 }
 
-/// What a connection's handler reports.
+/// An event from a connection handler to the behaviour.
 pub(crate) enum HandlerOut {
     Stream(Box<Stream>),
     Foreign,
@@ -157,13 +157,13 @@ impl fmt::Debug for HandlerOut {
     }
 }
 
-/// One connection: asks for the stream if this end dialled, waits for it otherwise. The owner
-/// closes connections, so the handler always keeps its own alive.
+/// Connection handler that opens the link stream if this node dialled, and otherwise accepts it.
+/// Always keeps the connection alive, because the owner task closes connections.
 pub(crate) struct LinksHandler {
     protocol: StreamProtocol,
     dialled: bool,
     asked: bool,
-    /// Whether the one stream was handed on. Further ones are dropped, which resets them.
+    /// Whether the link stream has been passed on. Further streams are dropped, which resets them.
     served: bool,
     report: Option<HandlerOut>,
 }
@@ -218,7 +218,7 @@ impl ConnectionHandler for LinksHandler {
             ConnectionEvent::FullyNegotiatedInbound(negotiated) if !self.dialled => {
                 negotiated.protocol
             }
-            // Other errors are those of an overloaded peer or a broken connection: worth a redial.
+            // Other errors indicate an overloaded peer or a broken connection, and allow a redial.
             ConnectionEvent::DialUpgradeError(failure)
                 if matches!(failure.error, StreamUpgradeError::NegotiationFailed) =>
             {

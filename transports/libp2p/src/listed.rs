@@ -1,4 +1,5 @@
-//! Which links are with listed peers. The owner task writes, and handles read synchronously.
+//! Tracks which links are with configured (*listed*) peers. The owner task writes, and handles read
+//! synchronously.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -8,7 +9,7 @@ use hundi_transports::link::LinkId;
 
 use crate::limits::CLOSED_LINKS_REMEMBERED;
 
-/// The listed peers and the verified addresses of each link. Clones share them.
+/// The configured peer addresses and each link's verified addresses. Clones share the table.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Listed(Arc<Mutex<Table>>);
 
@@ -16,7 +17,8 @@ pub(crate) struct Listed(Arc<Mutex<Table>>);
 struct Table {
     peers: BTreeSet<SocketAddr>,
     verified: HashMap<LinkId, BTreeSet<SocketAddr>>,
-    /// Oldest first. A link can close before the driver has handled its `LinkUp`.
+    /// Recently closed links, oldest first. Kept because a link can close before the driver has
+    /// handled its `LinkUp`.
     closed: VecDeque<LinkId>,
 }
 
@@ -39,7 +41,7 @@ impl Listed {
         self.table().verified.entry(link).or_default().extend(addresses.into_iter().map(canonical));
     }
 
-    /// Forgets a link: at once if the driver never heard of it, otherwise after many others.
+    /// Removes a link: immediately if it never came up, otherwise once many more links have closed.
     pub(crate) fn close(&self, link: LinkId, was_up: bool) {
         let mut table = self.table();
         if !was_up {

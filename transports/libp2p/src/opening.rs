@@ -18,46 +18,46 @@ const VERSION: u8 = 1;
 const FAMILY_4: u8 = 4;
 const FAMILY_6: u8 = 6;
 
-/// Bytes of the longest opening message: version, nonce, count, IPv6 addresses with ports.
+/// Maximum size of an opening message, in bytes: version, nonce, count and IPv6 socket addresses.
 pub const OPENING_BYTES_MAX: usize = 1 + 32 + 1 + LISTEN_ADDRESSES_MAX * 19;
 
-/// The first thing that each end says on a link's stream.
+/// The first message that each peer sends on a link's stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpeningMessage {
-    /// Fresh for this stream.
+    /// Random nonce, generated for this stream.
     pub nonce: [u8; 32],
-    /// Where the sender listens, at most [`LISTEN_ADDRESSES_MAX`].
+    /// The sender's listen addresses, at most [`LISTEN_ADDRESSES_MAX`].
     pub listening: Vec<SocketAddr>,
 }
 
-/// Each end's answer to the other end's opening message. A link is up when both accept.
+/// A peer's response to an opening message. The link is up once both peers accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// The sender takes the link.
+    /// The sender accepts the link.
     Accept,
-    /// The two peers have a link already.
+    /// The two peers already have a link.
     Duplicate,
     /// The receiver is not on the sender's reach list.
     NotReachable,
-    /// The sender has as many links as it may.
+    /// The sender has reached its link limit.
     Full,
 }
 
-/// Why bytes are no opening message or admission. Close the connection.
+/// Reason why an opening message or admission is invalid. The caller should close the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// Another version of this exchange.
+    /// The handshake version is unsupported.
     #[error("unsupported handshake version {version}")]
     Version {
-        /// The version byte.
+        /// The version byte that was received.
         version: u8,
     },
-    /// Too short, too long, too many addresses, or an unknown family or code.
+    /// The length is wrong, there are too many addresses, or an address family or code is unknown.
     #[error("not an opening message")]
     Malformed,
 }
 
-/// The bytes of an opening message; addresses beyond [`LISTEN_ADDRESSES_MAX`] are left out.
+/// Encodes an opening message, omitting addresses beyond [`LISTEN_ADDRESSES_MAX`].
 pub fn encode(opening: &OpeningMessage) -> Vec<u8> {
     let listening = &opening.listening[..opening.listening.len().min(LISTEN_ADDRESSES_MAX)];
     let mut bytes = vec![VERSION];
@@ -79,10 +79,10 @@ pub fn encode(opening: &OpeningMessage) -> Vec<u8> {
     bytes
 }
 
-/// One opening message. Pure; also the entry point for fuzzing.
+/// Decodes an opening message. Also a fuzzing entry point.
 ///
 /// # Errors
-/// [`DecodeError`]; each value has one encoding.
+/// Returns [`DecodeError`] unless `bytes` is the canonical encoding of one message.
 pub fn decode(bytes: &[u8]) -> Result<OpeningMessage, DecodeError> {
     let mut rest = bytes;
     let [version] = take(&mut rest)?;
@@ -110,7 +110,7 @@ pub fn decode(bytes: &[u8]) -> Result<OpeningMessage, DecodeError> {
     Ok(OpeningMessage { nonce, listening })
 }
 
-/// The byte of an admission.
+/// Encodes an admission as one byte.
 pub fn encode_admission(admission: Admission) -> [u8; 1] {
     match admission {
         Admission::Accept => [0],
@@ -120,10 +120,10 @@ pub fn encode_admission(admission: Admission) -> [u8; 1] {
     }
 }
 
-/// One admission. Pure.
+/// Decodes an admission.
 ///
 /// # Errors
-/// [`DecodeError::Malformed`].
+/// Returns [`DecodeError::Malformed`] unless `bytes` is a single known code.
 pub fn decode_admission(bytes: &[u8]) -> Result<Admission, DecodeError> {
     match bytes {
         [0] => Ok(Admission::Accept),
@@ -134,14 +134,14 @@ pub fn decode_admission(bytes: &[u8]) -> Result<Admission, DecodeError> {
     }
 }
 
-/// What both ends of a stream know once the opening messages crossed.
+/// Inputs to the channel binding, which both peers know after exchanging opening messages.
 #[derive(Clone, Copy, Debug)]
 pub struct Binding<'a> {
     /// The network tag in the protocol name.
     pub network_tag: &'a str,
-    /// The peer id (as bytes) of the end that dialled.
+    /// Encoded peer id of the dialler.
     pub initiator: &'a [u8],
-    /// The peer id of the end that was dialled.
+    /// Encoded peer id of the listener.
     pub responder: &'a [u8],
     /// The initiator's nonce.
     pub initiator_nonce: [u8; 32],
@@ -150,8 +150,8 @@ pub struct Binding<'a> {
 }
 
 impl Binding<'_> {
-    /// The link's handshake hash: BLAKE3 in key derivation mode over the fields in their order,
-    /// those of variable length behind a two-byte length.
+    /// Computes the link's handshake hash: BLAKE3 in key derivation mode over the fields in order,
+    /// with a two-byte length before each variable-length field.
     pub fn handshake_hash(&self) -> HandshakeHash {
         let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 libp2p link binding v1");
         for field in [self.network_tag.as_bytes(), self.initiator, self.responder] {

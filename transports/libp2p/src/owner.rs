@@ -37,10 +37,11 @@ mod neighbours;
 
 use gossip::PendingGossip;
 
-/// Reports that wait for the owner: it takes them at once, so any small number does.
+/// Capacity of the queue of stream task reports. Can be small, because the owner task drains it
+/// promptly.
 const REPORTS_WINDOW: usize = 64;
 
-/// The state of the libp2p side.
+/// State of the owner task.
 pub(crate) struct Owner {
     swarm: Swarm<Behaviour>,
     me: PeerId,
@@ -55,13 +56,13 @@ pub(crate) struct Owner {
     shared: Shared,
     listening: BTreeSet<SocketAddr>,
     targets: Targets,
-    /// When to look for neighbours that were displaced from the full mDNS table.
+    /// Time at which to re-add neighbours that were displaced from the full mDNS table.
     readmit_at: Option<Instant>,
-    /// Connections being made, with the address dialled and whether the driver asked for it.
+    /// Dials in progress, with their address and whether the driver requested them.
     dialling: HashMap<ConnectionId, Dial>,
     connections: HashMap<ConnectionId, Connection>,
     links: HashMap<PeerId, Link>,
-    /// Streams that wait for the older link of the same peer to be gone.
+    /// Streams whose admission waits until the same peer's older link has closed.
     waiting: HashMap<PeerId, PendingAdmission>,
     gossip: PendingGossip,
     next_link: u64,
@@ -81,26 +82,26 @@ struct Connection {
     dial: Option<Dial>,
     established: Instant,
     phase: Phase,
-    /// Whether libp2p has closed it while its stream's task still runs.
+    /// Whether libp2p has closed the connection while its stream task is still running.
     closed: bool,
 }
 
-/// How far a connection is.
+/// Lifecycle phase of a connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
-    /// No stream yet.
+    /// The link stream has not been negotiated yet.
     Waiting,
-    /// Its stream's task runs, whether it is a link or not.
+    /// The stream task is running, during the handshake or as a link.
     Running,
-    /// Nothing more comes from it; it is being closed.
+    /// The connection is closing and produces no more events.
     Done,
 }
 
-/// The one link with a peer, from the owner's admission on.
+/// A peer's only link, tracked from its admission onwards.
 struct Link {
     link: LinkId,
     connection: ConnectionId,
-    /// The address dialled and those that the other end states.
+    /// The dialled address and the addresses that the peer announced.
     addresses: BTreeSet<SocketAddr>,
     orders: watch::Sender<Option<CloseReason>>,
     up: bool,
@@ -188,7 +189,7 @@ impl Owner {
         })
     }
 
-    /// When something has to be done although nothing happens.
+    /// Returns the time of the next timer: a dial, an opening timeout or the shutdown deadline.
     fn next_wake(&self) -> Instant {
         let due = self.targets.next_due().map(|due| self.started + due);
         let due = due.into_iter().chain(self.readmit_at).min();
@@ -220,7 +221,7 @@ impl Owner {
         }
     }
 
-    /// Ends a connection that has no stream.
+    /// Closes a connection, and reports a failed dial if it had no stream yet.
     fn give_up(&mut self, id: ConnectionId, reason: &str) {
         self.swarm.close_connection(id);
         let connection = self.connections.get_mut(&id);
@@ -248,7 +249,7 @@ impl Owner {
                 if allowed {
                     self.dial_asked(address);
                 }
-                // A driver that does not wait for the answer does not get it.
+                // The caller may have stopped waiting for the reply.
                 let _ = reply.send(if allowed {
                     Ok(())
                 } else {
@@ -278,7 +279,8 @@ impl Owner {
         }
     }
 
-    /// Dials for the driver, or exempts the existing link from rotation.
+    /// Handles an explicit dial. If the address already has a link, exempts that link from rotation
+    /// instead.
     fn dial_asked(&mut self, address: SocketAddr) {
         match self.links.values().find(|link| link.addresses.contains(&address)) {
             Some(link) => link.addresses.iter().for_each(|address| self.targets.pin(*address)),
@@ -291,14 +293,14 @@ impl Owner {
         self.mark_linked();
         for link in self.links.values() {
             if !self.targets.is_reachable(link.addresses.iter()) {
-                // Out of reach means gone, not a polite goodbye: the connection ends at once.
+                // Simulate moving out of range: close immediately, without a goodbye.
                 order(link, CloseReason::NotReachable);
                 self.swarm.close_connection(link.connection);
             }
         }
     }
 
-    /// Tells the targets which of them have a link, after the targets changed.
+    /// Updates the dial scheduler with the addresses that already have a link.
     fn mark_linked(&mut self) {
         let now = self.now();
         for address in self.links.values().flat_map(|link| self.served_by(link)).collect::<Vec<_>>()
@@ -307,8 +309,8 @@ impl Owner {
         }
     }
 
-    /// The addresses that need no dial while this link is up. Merely stating a listed peer's address
-    /// must not keep this node from dialling it.
+    /// Returns the addresses that need no dial while this link is up. Merely announcing a
+    /// configured peer's address must not stop this node from dialling it.
     fn served_by(&self, link: &Link) -> Vec<SocketAddr> {
         let is_served = |address: &SocketAddr| {
             !self.targets.is_peer(*address) || self.shared.listed.is_verified(link.link, *address)
@@ -321,8 +323,7 @@ impl Owner {
             self.dial_failed(dial, "this node's own address, or none that can be dialled");
             return;
         }
-        // A new port each time: a reused one cannot be connected twice to the same address within
-        // a minute of its last use.
+        // Use a new source port: a reused one cannot reconnect to the same address for a minute.
         let options = DialOpts::unknown_peer_id()
             .address(to_multiaddr(dial.address))
             .allocate_new_port()
@@ -381,7 +382,8 @@ impl Owner {
                 if let Some(Dial { address, asked: false }) = dial
                     && self.targets.defer(self.now(), address, peer_id)
                 {
-                    // The peer has not restarted. Without an opening message it evicts nobody.
+                    // The peer that evicted this node has not restarted. Closing before the opening
+                    // message avoids evicting another node.
                     self.swarm.close_connection(connection_id);
                     return;
                 }
@@ -403,7 +405,7 @@ impl Owner {
             SwarmEvent::ConnectionClosed { connection_id, .. } => {
                 self.give_up(connection_id, "closed during the handshake");
                 match self.connections.get_mut(&connection_id) {
-                    // The stream's task reports its own end.
+                    // Keep the entry until the stream task reports that it has ended.
                     Some(connection) if connection.phase == Phase::Running => {
                         connection.closed = true;
                     }
@@ -454,7 +456,7 @@ impl Owner {
                 let dial = self.connections.get(&id).and_then(|connection| connection.dial);
                 self.give_up(id, "the peer is on another network");
                 if let Some(dial) = dial {
-                    // Announced again if it ever becomes one of ours.
+                    // mDNS will announce the address again if its node joins this network.
                     self.targets.forget(self.now(), dial.address);
                     self.outbox.push_back(Event::OtherNetwork { address: dial.address });
                 }
@@ -462,7 +464,7 @@ impl Owner {
         }
     }
 
-    /// What this node says about where it listens: what others can dial.
+    /// Returns this node's dialable listen addresses, for the opening message.
     fn stated_addresses(&self) -> Vec<SocketAddr> {
         let stated: Vec<_> = self.listening.iter().copied().filter(|it| is_dialable(*it)).collect();
         if stated.len() > LISTEN_ADDRESSES_MAX {
@@ -488,7 +490,7 @@ impl Owner {
     }
 }
 
-/// Tells a link's task to end; the first reason counts.
+/// Asks a link's task to close it. Only the first reason is kept.
 fn order(link: &Link, reason: CloseReason) {
     link.orders.send_if_modified(|order| {
         let first = order.is_none();
@@ -499,7 +501,7 @@ fn order(link: &Link, reason: CloseReason) {
     });
 }
 
-/// Two random bytes to spread waits with. Without a random source waits are merely regular.
+/// Returns random jitter for a backoff delay, or zero if the random number generator fails.
 fn jitter() -> u16 {
     let mut bytes = [0; 2];
     let _ = getrandom::fill(&mut bytes);

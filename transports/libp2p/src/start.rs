@@ -15,12 +15,15 @@ use crate::handle::{Events, Handle, Shared};
 use crate::limits::{COMMANDS_WINDOW, EVENTS_WINDOW, REACH_MAX};
 use crate::owner::Owner;
 
-/// Starts the libp2p side: makes a fresh identity, listens, and spawns the owner task on the
-/// current tokio runtime. It runs until [`Handle::stop`], or until every handle or the receiver of
-/// events is gone.
+/// Starts the libp2p transport: generates an identity, binds the listeners and spawns the owner
+/// task. Must be called within a tokio runtime.
+///
+/// The transport runs until [`Handle::stop`] is called, or all handles or the event receiver are
+/// dropped.
 ///
 /// # Errors
-/// [`StartError`]; nothing runs then. Must be called within a tokio runtime.
+/// Returns [`StartError`], leaving nothing running, if the configuration is invalid or a listener
+/// or mDNS cannot be started.
 pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
     check_network_tag(&config.network_tag)?;
     let addresses = config.reach.as_ref().map_or(0, |reach| reach.len());
@@ -51,8 +54,8 @@ pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
     Ok((handle, Events(events_receiver)))
 }
 
-/// Whether nobody else listens there. libp2p shares a port with whoever shares it, too, so that two programs would
-/// each get some of the calls; and of one that is taken it does not say why.
+/// Checks that the port is free. libp2p enables port reuse, so two processes could silently split
+/// the incoming connections, and its own bind error omits the cause.
 fn is_free(address: SocketAddr) -> Result<(), StartError> {
     match TcpListener::bind(address) {
         Ok(_) => Ok(()),

@@ -17,10 +17,10 @@ use crate::limits::{
     RESTART_PROBE_INTERVAL, ROTATION_INTERVAL, SHUTDOWN_GRACE,
 };
 
-/// Peer ids under which one address is remembered.
+/// Maximum number of peer ids remembered per address.
 const PEERS_AT_ONE_ADDRESS: usize = 8;
 
-/// The addresses that this node keeps in contact with.
+/// Dial scheduler for the addresses that this node keeps links with.
 #[derive(Debug, Default)]
 pub(crate) struct Targets {
     targets: BTreeMap<SocketAddr, Target>,
@@ -35,27 +35,27 @@ pub(crate) struct Targets {
 #[derive(Debug)]
 struct Target {
     state: State,
-    /// The wait after the next failure.
+    /// Backoff to apply after the next failure.
     wait: Duration,
     is_listed: bool,
-    /// When it was last dialled or linked. The neighbour that has waited longest goes first.
+    /// Time of the last dial or link. The neighbour that has waited longest is dialled first.
     last_turn: Option<Duration>,
-    /// Random tie-break, so that a crowd does not pick the same neighbours.
+    /// Random tie-break, so that nodes do not all pick the same neighbours.
     rank: u16,
     eviction: Option<Eviction>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// Dial at this time.
+    /// The next dial is due at this time.
     Due(Duration),
-    /// A connection is being made or opened.
+    /// A dial or its opening handshake is in progress.
     Dialling,
-    /// A link is up. `is_scheduled` if it came from [`Targets::take_due`].
+    /// A link is up. `is_scheduled` is set if it resulted from [`Targets::take_due`].
     Linked { since: Duration, is_scheduled: bool },
 }
 
-/// A period without new links to one peer id.
+/// A period after an eviction, during which no new link is dialled to that peer id.
 #[derive(Clone, Copy, Debug)]
 struct Eviction {
     peer: PeerId,
@@ -64,18 +64,19 @@ struct Eviction {
 }
 
 impl Targets {
-    /// Whether a link may stay or be made: there is no list, or one of the addresses is on it.
+    /// Returns whether a link is allowed: there is no reach list, or one of the addresses is on it
+    /// or is a configured peer.
     pub(crate) fn is_reachable<'a>(&self, mut any: impl Iterator<Item = &'a SocketAddr>) -> bool {
         let Some(reach) = &self.reach else { return true };
         any.any(|address| reach.contains(address) || self.peers.contains(address))
     }
 
-    /// Whether the address was given to [`Targets::set_peers`].
+    /// Returns whether the address was given to [`Targets::set_peers`].
     pub(crate) fn is_peer(&self, address: SocketAddr) -> bool {
         self.peers.contains(&address)
     }
 
-    /// Takes a new reach list; what is new on it is due at once.
+    /// Replaces the reach list. New addresses are due immediately.
     pub(crate) fn set_list(&mut self, now: Duration, reach: Option<BTreeSet<SocketAddr>>) {
         if self.reach.is_none() && reach.is_some() {
             self.targets.retain(|_, target| target.is_listed);
@@ -84,7 +85,7 @@ impl Targets {
         self.keep_wanted(now);
     }
 
-    /// Takes the nodes to be in contact with besides all others; new ones are due at once.
+    /// Replaces the configured peers, which are always dialled. New addresses are due immediately.
     pub(crate) fn set_peers(&mut self, now: Duration, peers: BTreeSet<SocketAddr>) {
         for address in peers.difference(&self.peers) {
             self.targets.remove(address);
@@ -93,7 +94,8 @@ impl Targets {
         self.keep_wanted(now);
     }
 
-    /// An address was announced on the LAN. Returns whether it displaced another from a full table.
+    /// Records an mDNS announcement. Returns whether it displaced another address from the full
+    /// table.
     pub(crate) fn discovered(
         &mut self,
         now: Duration,
@@ -118,7 +120,8 @@ impl Targets {
             target.rank = jitter;
             target.eviction.take_if(|eviction| eviction.peer != by);
             if matches!(target.state, State::Due(_)) && target.eviction.is_none() {
-                // Answers to one query arrive together: the fastest must not get every slot.
+                // Responses to one query arrive together. Add jitter so that the fastest responders
+                // do not take every slot.
                 target.state = State::Due(now + fraction(REDIAL_FIRST, jitter));
                 target.wait = REDIAL_FIRST;
             }
@@ -126,17 +129,17 @@ impl Targets {
         displaces
     }
 
-    /// Free places in the table of announced addresses.
+    /// Returns the number of free entries in the mDNS address table.
     pub(crate) fn room(&self) -> usize {
         DISCOVERED_MAX.saturating_sub(self.discovered.len())
     }
 
-    /// The peer ids in the table of announced addresses.
+    /// Returns the peer ids in the mDNS address table.
     pub(crate) fn announcers(&self) -> BTreeSet<PeerId> {
         self.discovered.values().flatten().copied().collect()
     }
 
-    /// Drops the announced address whose next turn is furthest away, preferably one without a link.
+    /// Evicts the mDNS address whose next dial is furthest away, preferably one without a link.
     fn displace(&mut self) {
         let furthest = self.discovered.keys().copied().max_by_key(|address| {
             self.targets.get(address).map(|target| {
@@ -149,7 +152,8 @@ impl Targets {
         }
     }
 
-    /// An announcement expired. The address stays if a restarted node announced it under a new id.
+    /// Removes an expired mDNS announcement. The address stays if a restarted node announced it
+    /// under a new id.
     pub(crate) fn expired(&mut self, now: Duration, address: SocketAddr, by: &PeerId) {
         if let Some(peers) = self.discovered.get_mut(&address) {
             peers.retain(|peer| peer != by);
@@ -159,7 +163,7 @@ impl Targets {
         }
     }
 
-    /// An address turned out to be of another network.
+    /// Removes an address from the mDNS table.
     pub(crate) fn forget(&mut self, now: Duration, address: SocketAddr) {
         self.discovered.remove(&address);
         self.keep_wanted(now);
@@ -187,7 +191,7 @@ impl Targets {
         NEIGHBOURS_DIALLED_MAX.saturating_sub(taken)
     }
 
-    /// The addresses to dial now; each counts as being dialled from here on.
+    /// Returns the addresses to dial now, and marks them as being dialled.
     #[must_use]
     pub(crate) fn take_due(&mut self, now: Duration) -> Vec<SocketAddr> {
         let free_slots = self.free_slots();
@@ -206,7 +210,7 @@ impl Targets {
         due
     }
 
-    /// The neighbour whose link should close now, to free its slot for one that is waiting.
+    /// Returns the neighbour whose link should close now, to free its slot for a waiting one.
     #[must_use]
     pub(crate) fn take_rotation(&mut self, now: Duration) -> Option<SocketAddr> {
         let (_, address) = self.next_rotation().filter(|(at, _)| *at <= now)?;
@@ -214,7 +218,8 @@ impl Targets {
         Some(address)
     }
 
-    /// When the oldest link gives way, if links fill every slot and a neighbour has none.
+    /// Returns the time of the next rotation and the oldest link's address, if links fill every
+    /// slot and a neighbour is waiting.
     fn next_rotation(&self) -> Option<(Duration, SocketAddr)> {
         let links = || {
             self.neighbours().filter_map(|(address, target)| match target.state {
@@ -230,7 +235,7 @@ impl Targets {
         Some((waiting.max(since.max(self.rotated_at) + ROTATION_INTERVAL), oldest))
     }
 
-    /// When the next dial or rotation is due.
+    /// Returns the time of the next dial or rotation.
     pub(crate) fn next_due(&self) -> Option<Duration> {
         let has_slot = self.free_slots() > 0;
         let dialable = self.targets.values().filter(|target| target.is_listed || has_slot);
@@ -238,8 +243,8 @@ impl Targets {
         dialable.filter_map(|target| target.state.due()).chain(rotation).min()
     }
 
-    /// Dialling brought no link: wait, longer each time. `jitter` spreads the wait over its upper
-    /// half, so that two ends do not keep meeting in the middle.
+    /// Records a failed dial and backs off exponentially. `jitter` picks a delay in the upper half
+    /// of the backoff, so that two peers do not keep dialling simultaneously.
     pub(crate) fn failed(&mut self, now: Duration, address: SocketAddr, jitter: u16) {
         let target = self.targets.get_mut(&address);
         if let Some(target) = target.filter(|target| target.state == State::Dialling) {
@@ -247,7 +252,7 @@ impl Targets {
         }
     }
 
-    /// A dial from [`Targets::take_due`] became a link, which keeps the slot.
+    /// Records that a dial from [`Targets::take_due`] became a link, which keeps its slot.
     pub(crate) fn dial_succeeded(&mut self, now: Duration, address: SocketAddr) {
         let target = self.targets.get_mut(&address);
         if let Some(target) = target.filter(|target| target.state == State::Dialling) {
@@ -255,7 +260,7 @@ impl Targets {
         }
     }
 
-    /// A link with this address is up, however it was made.
+    /// Records that the address has a link, whichever side dialled.
     pub(crate) fn linked(&mut self, now: Duration, address: SocketAddr) {
         let target = self.targets.get_mut(&address);
         if let Some(target) = target.filter(|it| !matches!(it.state, State::Linked { .. })) {
@@ -263,7 +268,7 @@ impl Targets {
         }
     }
 
-    /// The driver asked for the link with this address: it leaves its slot and is never rotated.
+    /// Marks a link as explicitly requested, which frees its slot and exempts it from rotation.
     pub(crate) fn pin(&mut self, address: SocketAddr) {
         let state = self.targets.get_mut(&address).map(|target| &mut target.state);
         if let Some(State::Linked { is_scheduled, .. }) = state {
@@ -271,7 +276,8 @@ impl Targets {
         }
     }
 
-    /// The link with this address is gone: dial again after the shortest wait, if it was of any use.
+    /// Records a closed link and schedules a redial. Resets the backoff if the link lasted long
+    /// enough.
     pub(crate) fn lost(&mut self, now: Duration, address: SocketAddr, jitter: u16) {
         if let Some(target) = self.targets.get_mut(&address) {
             if let State::Linked { since, .. } = target.state
@@ -284,8 +290,8 @@ impl Targets {
         }
     }
 
-    /// Follows [`Targets::lost`] or [`Targets::failed`] if either end closed the link deliberately
-    /// or was full: make no link with `peer` for about [`EVICTION_WAIT`].
+    /// Suspends new links with `peer` for about [`EVICTION_WAIT`]. Call after [`Targets::lost`] or
+    /// [`Targets::failed`] if either side closed the link deliberately or was full.
     pub(crate) fn evicted(
         &mut self,
         now: Duration,
@@ -306,8 +312,8 @@ impl Targets {
         }
     }
 
-    /// A dial from [`Targets::take_due`] reached `peer`. Returns true, and schedules the next dial,
-    /// if the wait after an eviction still applies to it. The caller then hangs up.
+    /// Returns whether a scheduled dial reached a `peer` to which the wait after an eviction still
+    /// applies. If so, schedules the next dial, and the caller must disconnect.
     #[must_use]
     pub(crate) fn defer(&mut self, now: Duration, address: SocketAddr, peer: PeerId) -> bool {
         let Some(target) = self.targets.get_mut(&address) else {

@@ -23,52 +23,52 @@ use crate::event::Event;
 use crate::limits::{GOODBYE_TIMEOUT, KEEP_ALIVE_INTERVAL, Limits, OPENING_TIMEOUT, SILENCE_MAX};
 use crate::opening::{self, Admission, Binding, OPENING_BYTES_MAX, OpeningMessage};
 
-/// Bytes read at once: below the yamux window, and several small frames.
+/// Read buffer size, in bytes: below the Yamux window, but enough for several small frames.
 const READ_BYTES: usize = 16 * 1024;
 
-/// What a task tells the owner.
+/// A message from a stream task to the owner task.
 #[derive(Debug)]
 pub(crate) enum Report {
-    /// May this stream become a link?
+    /// Asks whether the stream may become a link.
     Judge {
         connection: ConnectionId,
         listening: Vec<SocketAddr>,
         reply: oneshot::Sender<Judgement>,
     },
-    /// The driver has been told of the link.
+    /// The `LinkUp` event has been sent to the driver.
     Up { connection: ConnectionId },
-    /// The stream is done with; nothing more comes from it.
+    /// The stream has ended. This is its last report.
     Ended { connection: ConnectionId, outcome: Outcome },
 }
 
-/// The owner's answer to [`Report::Judge`].
+/// The owner task's reply to [`Report::RequestAdmission`].
 #[derive(Debug)]
 pub(crate) enum Judgement {
     Admit(AdmittedLink),
     Refuse(Admission),
 }
 
-/// What a task needs to run an admitted link.
+/// The id and channels that a task needs to run an admitted link.
 #[derive(Debug)]
 pub(crate) struct AdmittedLink {
     pub(crate) link: LinkId,
     pub(crate) window: mpsc::Receiver<Vec<u8>>,
-    /// Set once, when the owner wants the link to end.
+    /// Set once, when the owner task wants the link closed.
     pub(crate) orders: watch::Receiver<Option<CloseReason>>,
 }
 
-/// How a stream ended, as far as dialling again is concerned.
+/// The way in which a stream ended, which determines when to redial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// It was a link.
+    /// The stream became a link, which then closed for this reason.
     WasLink(CloseReason),
-    /// One of the two ends refused it.
+    /// One of the peers refused the link.
     Refused(Admission),
-    /// The opening exchange broke or took too long.
+    /// The opening handshake failed or timed out.
     Failed,
 }
 
-/// Everything about a stream that does not change.
+/// Immutable parameters of a stream task.
 pub(crate) struct Context {
     pub(crate) connection: ConnectionId,
     pub(crate) me: PeerId,
@@ -84,14 +84,14 @@ pub(crate) struct Context {
     pub(crate) events: mpsc::Sender<Event>,
 }
 
-/// A stream whose opening exchange is done.
+/// A stream that has completed the opening handshake.
 struct EstablishedStream {
     admitted: AdmittedLink,
     handshake_hash: HandshakeHash,
     listening: Vec<SocketAddr>,
 }
 
-/// Runs a stream from its opening to its end.
+/// Runs the opening handshake and then the link, and reports the outcome to the owner task.
 pub(crate) async fn run<S>(stream: S, context: Context)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
@@ -103,13 +103,13 @@ where
         Ok(opened) => Outcome::WasLink(link(reader, write, opened, &context).await),
         Err(outcome) => {
             if outcome != Outcome::Failed {
-                // Whoever refused waits for the other end to read why before the connection goes.
+                // Give the peer time to read the refusal before the connection closes.
                 let _ = timeout(GOODBYE_TIMEOUT, reader.until_end()).await;
             }
             outcome
         }
     };
-    // The owner is gone only if everything stops.
+    // Sending fails only during shutdown.
     let _ = context.reports.send(Report::Ended { connection: context.connection, outcome }).await;
 }
 
@@ -147,7 +147,7 @@ where
     Ok(EstablishedStream { admitted, handshake_hash, listening: theirs.listening })
 }
 
-/// Asks the owner and tells the other end.
+/// Asks the owner task for an admission decision and sends it to the peer.
 async fn admit<S: AsyncWrite>(
     write: &mut WriteHalf<S>,
     context: &Context,
@@ -169,7 +169,7 @@ async fn admit<S: AsyncWrite>(
     }
 }
 
-/// Waits for the other end's admission.
+/// Waits for the peer's admission decision.
 async fn hear<S: AsyncRead + AsyncWrite + Unpin>(
     reader: &mut Reader<S>,
     write: &mut WriteHalf<S>,
@@ -184,7 +184,7 @@ async fn hear<S: AsyncRead + AsyncWrite + Unpin>(
     }
 }
 
-/// A link from its first to its last event.
+/// Runs an established link from `LinkUp` to `LinkDown`, and returns the close reason.
 async fn link<S>(
     mut reader: Reader<S>,
     mut write: WriteHalf<S>,
@@ -222,17 +222,17 @@ where
             () = &mut too_late => CloseReason::ClosedHere,
             reason = &mut reading => reason,
             reason = &mut writing => match reason {
-                // The goodbye is written: the other end answers by ending the stream.
+                // The goodbye has been sent. Wait for the peer to close the stream.
                 Some(reason) => tokio::select! {
                     _ = &mut reading => reason,
                     () = &mut too_late => reason,
                 },
-                // It cannot be written to; what the other end said before may still be read.
+                // Writing failed, but data that the peer sent earlier may still be readable.
                 None => timeout(GOODBYE_TIMEOUT, &mut reading).await.unwrap_or(CloseReason::Cut),
             },
         }
     };
-    // What the owner ordered is the reason, whatever the end looked like from here.
+    // A close reason from the owner task overrides the observed one.
     let reason = (*admitted.orders.borrow()).unwrap_or(reason);
     if reason == CloseReason::Misbehaved {
         let goodbye = Signal::Goodbye(Farewell::Misbehaved).encode();
@@ -246,7 +246,7 @@ where
     reason
 }
 
-/// Reads until the link ends, at the pace that the limits and the driver allow.
+/// Reads messages until the link ends, subject to the rate limits and the driver's back-pressure.
 async fn read_link<S: AsyncRead + AsyncWrite>(
     reader: &mut Reader<S>,
     link: LinkId,
@@ -280,8 +280,8 @@ async fn read_link<S: AsyncRead + AsyncWrite>(
     }
 }
 
-/// Writes what the window holds, keep-alives in silence, and a goodbye when ordered to end.
-/// `None` if the stream broke.
+/// Writes queued messages, keep-alives when idle, and a goodbye when asked to close. Returns `None`
+/// if the stream fails.
 async fn write_link<S: AsyncWrite>(
     write: &mut WriteHalf<S>,
     admitted: &mut AdmittedLink,
@@ -301,7 +301,7 @@ async fn write_link<S: AsyncWrite>(
                 return Some(reason);
             }
             message = admitted.window.recv() => {
-                // The owner keeps a sender for as long as the link may be used.
+                // The owner task keeps a sender for as long as the link is usable.
                 let message = message?;
                 write_frame(write, &signal::encode_message(&message)).await.ok()?;
             }
@@ -312,11 +312,11 @@ async fn write_link<S: AsyncWrite>(
     }
 }
 
-/// Waits for the owner's order to end.
+/// Waits until the owner task asks to close the link, and returns the reason.
 async fn ordered(orders: &mut watch::Receiver<Option<CloseReason>>) -> CloseReason {
     match orders.wait_for(Option::is_some).await {
         Ok(reason) => reason.unwrap_or(CloseReason::Stopped),
-        // The owner is gone.
+        // The owner task has exited.
         Err(_) => CloseReason::Stopped,
     }
 }
@@ -327,7 +327,7 @@ async fn write_frame<S: AsyncWrite>(write: &mut WriteHalf<S>, body: &[u8]) -> Re
     write.flush().await.map_err(|_| Outcome::Failed)
 }
 
-/// Frames from a stream.
+/// Buffered reader that splits a stream into frames.
 struct Reader<S> {
     read: ReadHalf<S>,
     decoder: Decoder,
@@ -337,18 +337,18 @@ struct Reader<S> {
 }
 
 impl<S: AsyncRead + AsyncWrite> Reader<S> {
-    /// Begins with the small limit of the opening exchange.
+    /// Creates a reader with the small frame limit of the opening handshake.
     fn new(read: ReadHalf<S>) -> Self {
         let decoder = Decoder::new(OPENING_BYTES_MAX);
         Reader { read, decoder, buffer: vec![0; READ_BYTES], from: 0, to: 0 }
     }
 
-    /// From the next frame on, takes signals. Call between two frames.
+    /// Raises the frame limit to that of an established link. Call only between frames.
     fn raise_limit(&mut self) {
         self.decoder = Decoder::new(SIGNAL_BYTES_MAX);
     }
 
-    /// The next frame, or why there is none.
+    /// Reads the next frame, or returns the reason why the link ended.
     async fn next(&mut self) -> Result<Vec<u8>, CloseReason> {
         loop {
             let mut input = &self.buffer[self.from..self.to];
@@ -360,14 +360,14 @@ impl<S: AsyncRead + AsyncWrite> Reader<S> {
                 Err(_) => return Err(CloseReason::Misbehaved),
             }
             match self.read.read(&mut self.buffer).await {
-                // An end without a goodbye, within a frame or not.
+                // The stream ended without a goodbye, possibly within a frame.
                 Ok(0) | Err(_) => return Err(CloseReason::Cut),
                 Ok(length) => (self.from, self.to) = (0, length),
             }
         }
     }
 
-    /// Reads and discards until the other end has closed.
+    /// Discards input until the peer closes the stream.
     async fn until_end(&mut self) {
         while matches!(self.read.read(&mut self.buffer).await, Ok(length) if length > 0) {}
     }

@@ -5,34 +5,35 @@
 //! the session from its QR code instead. The id, salt and address rotate together, so no identifier
 //! is stable.
 
-/// The service of every hundi device, as it is written; on the air UUIDs are the other way round.
+/// UUID of the GATT service of every hundi device, big-endian. Advertisements carry UUIDs
+/// byte-reversed.
 pub const SERVICE: [u8; 16] = *b"\x8f\x1d\x51\xa0\x5c\x3a\x4b\x7e\x9d\x62\x68\x75\x6e\x64\x69\x00";
 
-/// The characteristic to which a central writes without response.
+/// UUID of the characteristic to which a central writes fragments, without response.
 pub const WRITE: [u8; 16] = with_last(1);
 
-/// The characteristic whose notifications a central subscribes to.
+/// UUID of the characteristic on which a peripheral sends fragments as notifications.
 pub const NOTIFY: [u8; 16] = with_last(2);
 
-/// The characteristic that a central may read, see [`crate::ble::info`].
+/// UUID of the read-only INFO characteristic. See [`crate::ble::info`].
 pub const INFO: [u8; 16] = with_last(3);
 
-/// Bytes of a legacy advertisement, which every radio can send and hear.
+/// Maximum size of a legacy advertisement, which every BLE radio supports, in bytes.
 pub const ADVERTISEMENT_BYTES_MAX: usize = 31;
 
-/// Bytes of a beacon.
+/// Size of an encoded [`Beacon`], in bytes.
 pub const BEACON_BYTES: usize = 10;
 
-/// Bytes of an extended advertisement's longest report; more is not looked at.
+/// Maximum size of an extended advertising report, in bytes. Further bytes are ignored.
 const REPORT_BYTES_MAX: usize = 254;
 
-/// AD structure types of the Bluetooth assigned numbers.
+/// Advertising data (AD) structure types, from the Bluetooth Assigned Numbers.
 const FLAGS: u8 = 0x01;
 const UUIDS_INCOMPLETE: u8 = 0x06;
 const UUIDS_COMPLETE: u8 = 0x07;
 const SERVICE_DATA: u8 = 0x21;
 
-/// General discoverable, without BR/EDR.
+/// Advertised flags: general discoverable, BR/EDR not supported.
 const FLAGS_VALUE: u8 = 0x06;
 
 const fn with_last(last: u8) -> [u8; 16] {
@@ -41,17 +42,17 @@ const fn with_last(last: u8) -> [u8; 16] {
     uuid
 }
 
-/// What a node says of itself.
+/// A mesh node's advertised short-lived id and data fingerprint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Beacon {
-    /// Of what it holds, see [`fingerprint`].
+    /// Salted hash of the node's data digest. See [`fingerprint`].
     pub fingerprint: [u8; 6],
-    /// Random; also the salt of the fingerprint.
+    /// Random, rotating id, which also salts the fingerprint.
     pub id: [u8; 4],
 }
 
 impl Beacon {
-    /// The bytes of a beacon.
+    /// Encodes the beacon as its fingerprint followed by its id.
     pub fn encode(&self) -> [u8; BEACON_BYTES] {
         let mut bytes = [0; BEACON_BYTES];
         bytes[..6].copy_from_slice(&self.fingerprint);
@@ -59,15 +60,17 @@ impl Beacon {
         bytes
     }
 
-    /// A beacon; any ten bytes are one.
+    /// Decodes a beacon. Any ten bytes are valid.
     pub fn decode(bytes: &[u8; BEACON_BYTES]) -> Self {
         let [a, b, c, d, e, f, id @ ..] = *bytes;
         Beacon { fingerprint: [a, b, c, d, e, f], id }
     }
 }
 
-/// The fingerprint, under an id, of what a node holds, which `held` stands for. Without `held`
-/// nobody can tell it from random, nor two of one node under different ids.
+/// Computes a beacon's fingerprint from the node's data digest, `held`, and its current id.
+///
+/// Without the digest, fingerprints look random, and those of one node under different ids cannot
+/// be linked.
 pub fn fingerprint(held: &[u8; 32], id: [u8; 4]) -> [u8; 6] {
     let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 ble fingerprint v1");
     hasher.update(&id);
@@ -77,23 +80,24 @@ pub fn fingerprint(held: &[u8; 32], id: [u8; 4]) -> [u8; 6] {
     fingerprint
 }
 
-/// What a device advertises.
+/// An advertisement that this device can send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Advertisement {
-    /// A node of the mesh.
+    /// A mesh node's beacon.
     Mesh(Beacon),
-    /// A node of the mesh whose system allows no service data (iOS): its beacon is in INFO.
+    /// Only the service UUID, for a mesh node that cannot advertise service data (iOS). Peers read
+    /// its beacon from INFO.
     Bare,
-    /// A payee that waits for the payer who scanned this session.
+    /// The session UUID of a payee that is waiting for its payer to connect.
     Payee([u8; 16]),
 }
 
 impl Advertisement {
-    /// The bytes on the air, at most [`ADVERTISEMENT_BYTES_MAX`].
+    /// Encodes the advertising data, in at most [`ADVERTISEMENT_BYTES_MAX`] bytes.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![2, FLAGS, FLAGS_VALUE];
         let mut push = |kind: u8, uuid: [u8; 16], data: &[u8]| {
-            // At most 27.
+            // The length is at most 27, so the cast is lossless.
             bytes.push((1 + uuid.len() + data.len()) as u8);
             bytes.push(kind);
             bytes.extend(uuid.iter().rev());
@@ -108,25 +112,25 @@ impl Advertisement {
     }
 }
 
-/// What of somebody's advertisement matters here. Systems that hand out fields instead of bytes
-/// fill it in directly.
+/// The relevant fields of a received advertisement. Get one from [`decode`], or construct it
+/// directly if the platform supplies parsed fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sighting {
-    /// The beacon in the service data of [`SERVICE`].
+    /// The beacon in the service data of [`SERVICE`], if there is one.
     pub beacon: Option<Beacon>,
-    /// The 128-bit services it lists, as written.
+    /// The advertised 128-bit service UUIDs, big-endian.
     pub services: Vec<[u8; 16]>,
 }
 
 impl Sighting {
-    /// Whether a node of the mesh was seen.
+    /// Returns whether the advertisement is from a mesh node.
     pub fn is_mesh(&self) -> bool {
         self.beacon.is_some() || self.services.contains(&SERVICE)
     }
 }
 
-/// Reads any device's advertisement: structures that are not ours are passed over, and what is
-/// behind a broken one is left. Pure; also an entry point for fuzzing.
+/// Parses any device's advertising data. Skips unknown structures and stops at a truncated one.
+/// Also a fuzzing entry point.
 pub fn decode(bytes: &[u8]) -> Sighting {
     let mut sighting = Sighting::default();
     let mut rest = &bytes[..bytes.len().min(REPORT_BYTES_MAX)];
@@ -195,7 +199,7 @@ mod tests {
         let sighting = decode(&bytes);
         assert_eq!(sighting, Sighting { beacon: None, services: vec![SERVICE] });
         assert!(sighting.is_mesh());
-        // Service data of another length, and of another service.
+        // Service data with the wrong length, or of another service, is ignored.
         let mut long = Advertisement::Mesh(Beacon { fingerprint: [1; 6], id: [2; 4] }).encode();
         long[3] += 1;
         long.push(0);

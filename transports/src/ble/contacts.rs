@@ -9,31 +9,31 @@ use std::collections::BTreeMap;
 use crate::ble::advertisement::{Beacon, Sighting, fingerprint};
 use crate::ble::limits::CONTACTS_MAX;
 
-/// What a system calls a device that it sees: an address of six bytes, or iOS's identifier, padded
-/// with zeros.
+/// The platform's identifier for a remote device, padded with zeros: a 6-byte Bluetooth address, or
+/// the UUID that iOS assigns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address(pub [u8; 16]);
 
-/// How patient a node is; times in milliseconds.
+/// Timers that govern when a node connects to a peer, all in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ContactTimings {
-    /// How long the end with the higher id leaves the beginning to the other. Two scan windows: the
-    /// other may not see us, then we begin after all.
+    /// Time for which the node with the higher id waits for the peer to connect, before connecting
+    /// itself in case the peer has not seen it. The default is two scan windows.
     pub their_turn_ms: u64,
-    /// How long a device is left alone after a first failure; doubled with each further one.
+    /// Backoff after a first failed connection. Doubles with each further failure.
     pub failed_ms: u64,
-    /// The longest that it is left alone for. A courier may come back with something new.
+    /// Maximum backoff, so that a peer that returns with new data is eventually retried.
     pub failed_ms_max: u64,
-    /// How long a device is left alone after a contact that ended in order, even if its
-    /// fingerprint still differs: what both gained since is worth one connection a minute.
+    /// Delay before reconnecting after a successful link, even if the peer's fingerprint still
+    /// differs.
     pub again_ms: u64,
-    /// The same for a device that shows no beacon, of which only a connection tells whether
-    /// anything differs.
+    /// Delay before reconnecting after a successful link to a peer without a beacon, whose sync
+    /// state is only known by connecting.
     pub bare_again_ms: u64,
-    /// How long a device that holds the same is left alone after a contact, while a payment of this
-    /// node has no answer. About as long as an id lives, which is what a neighbour is known by.
+    /// Delay before asking an in-sync peer again for the receipt of an unanswered payment. The
+    /// default is about the lifetime of the id that identifies the peer.
     pub answer_again_ms: u64,
-    /// For how long a device that was seen is taken to be there still.
+    /// Time after its last sighting for which a device is assumed to be in range.
     pub there_ms: u64,
 }
 
@@ -51,44 +51,45 @@ impl Default for ContactTimings {
     }
 }
 
-/// Why a device is connected to, or not.
+/// Decision on whether to connect to a device, with the reason if not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Choice {
-    /// Connect.
+    /// Connect now.
     Connect,
-    /// It is not seen (any more), or is no node.
+    /// The device is unknown, out of range or not a mesh node.
     NotThere,
-    /// It holds what this node holds.
+    /// The device has the same data as this node.
     InSync,
-    /// It is left alone until this time: it failed, or a contact has just ended.
+    /// The device is in backoff after a failure or a recent link.
     Wait {
-        /// When that is over.
+        /// Time at which the backoff ends.
         until_ms: u64,
     },
-    /// The other end begins; until this time.
+    /// The device has the lower id, so it should initiate the connection.
     TheirTurn {
-        /// When this end does.
+        /// Time at which this node stops waiting and connects.
         until_ms: u64,
     },
-    /// There is a connection already.
+    /// A connection exists or is being made.
     Connected,
 }
 
-/// What this node says of itself and holds.
+/// The local state that affects peer selection.
 #[derive(Clone, Copy, Debug)]
 pub struct LocalNodeState {
-    /// The id it advertises.
+    /// The id in this node's beacon.
     pub id: [u8; 4],
-    /// What it holds.
+    /// Digest of this node's replicated records.
     pub held: [u8; 32],
-    /// The number of its newest payment without an answer, if there is one. Answers are no part of
-    /// what a fingerprint stands for, so that it asks those who hold the same, too.
+    /// Number of this node's newest unanswered payment, if any. The digest does not cover receipts,
+    /// so while this is set the node also contacts peers that are in sync.
     pub awaits: Option<u32>,
-    /// Whether others can see it. Nobody else begins with one that does not advertise.
+    /// Whether this node is advertising its beacon. If not, it never waits for a peer to initiate.
     pub seen: bool,
 }
 
-/// The devices seen lately.
+/// Table of recently seen devices and their backoff state. Holds at most
+/// [`crate::ble::limits::CONTACTS_MAX`], evicting the least recently seen.
 #[derive(Debug)]
 pub struct Contacts {
     patience: ContactTimings,
@@ -97,28 +98,28 @@ pub struct Contacts {
 
 #[derive(Debug)]
 struct Contact {
-    /// When it was seen first under its present beacon, and last.
+    /// Time of the first sighting under the device's current beacon id.
     since_ms: u64,
     seen_ms: u64,
     beacon: Option<Beacon>,
     mesh: bool,
     failures: u32,
     not_before_ms: u64,
-    /// The newest payment that had no answer when a link with it came up: it was asked for that one,
-    /// and for those before.
+    /// Number of the newest unanswered payment when the last link came up. The peer was asked for
+    /// its receipt and all earlier ones.
     asked: Option<u32>,
-    /// When it may be asked for them again although it holds the same.
+    /// Time from which the peer may be asked for the same receipts again, even if it is in sync.
     ask_at_ms: u64,
     connected: bool,
 }
 
 impl Contacts {
-    /// Nobody was seen yet.
+    /// Creates an empty table.
     pub fn new(patience: ContactTimings) -> Self {
         Contacts { patience, known: BTreeMap::new() }
     }
 
-    /// A device was seen.
+    /// Records a sighting. Unknown devices that are not mesh nodes are ignored.
     pub fn see(&mut self, now_ms: u64, address: Address, sighting: &Sighting) {
         let mesh = sighting.is_mesh();
         if !mesh && !self.known.contains_key(&address) {
@@ -156,23 +157,24 @@ impl Contacts {
         })
     }
 
-    /// A connection with it is being made, or is there.
+    /// Marks a device as connected or connecting.
     pub fn connected(&mut self, now_ms: u64, address: Address) {
         self.contact(now_ms, address).connected = true;
     }
 
-    /// A link with it is up: it hears of payments without an answer up to this number.
+    /// Records that a link came up, on which the device is asked for the receipts of unanswered
+    /// payments up to number `awaits`.
     pub fn asked(&mut self, now_ms: u64, address: Address, awaits: Option<u32>) {
         self.contact(now_ms, address).asked = awaits;
     }
 
-    /// The device that advertises under this id, if it was seen.
+    /// Returns the address of the known device that advertises this beacon id.
     pub fn of_id(&self, id: [u8; 4]) -> Option<Address> {
         let has_id = |contact: &Contact| contact.beacon.is_some_and(|beacon| beacon.id == id);
         self.known.iter().find(|(_, contact)| has_id(contact)).map(|(address, _)| *address)
     }
 
-    /// A connection with it could not be made, or ended before its link was up.
+    /// Records a connection that failed before its link came up, and backs off exponentially.
     pub fn failed(&mut self, now_ms: u64, address: Address) {
         let patience = self.patience;
         let contact = self.contact(now_ms, address);
@@ -182,7 +184,8 @@ impl Contacts {
         contact.not_before_ms = now_ms + doubled.min(patience.failed_ms_max);
     }
 
-    /// A link with it has ended that was up.
+    /// Records the end of a link that had come up. Resets the backoff and starts the reconnect
+    /// delay.
     pub fn finished(&mut self, now_ms: u64, address: Address) {
         let patience = self.patience;
         let contact = self.contact(now_ms, address);
@@ -193,14 +196,14 @@ impl Contacts {
         contact.ask_at_ms = now_ms + patience.answer_again_ms;
     }
 
-    /// A connection with it has ended that says nothing about when to connect again.
+    /// Marks a device as disconnected without changing its backoff.
     pub fn left(&mut self, address: Address) {
         if let Some(contact) = self.known.get_mut(&address) {
             contact.connected = false;
         }
     }
 
-    /// Whether to connect to it, and the reason.
+    /// Decides whether to connect to a device now.
     pub fn judge(&self, now_ms: u64, own: &LocalNodeState, address: Address) -> Choice {
         let Some(contact) = self.known.get(&address) else {
             return Choice::NotThere;
@@ -227,8 +230,8 @@ impl Contacts {
         Choice::Connect
     }
 
-    /// Whether a device with this beacon has nothing to give: it holds the same, and was asked for
-    /// answers or none is awaited.
+    /// Returns whether a device with this beacon can be skipped: it is in sync, and either no
+    /// receipt is awaited or the device was asked for it recently.
     pub fn is_left_in_sync(
         &self,
         now_ms: u64,
@@ -243,14 +246,15 @@ impl Contacts {
         beacon.fingerprint == fingerprint(&own.held, beacon.id) && (own.awaits.is_none() || asked)
     }
 
-    /// The device to connect to now, the one seen last; and when the next verdict may change.
+    /// Returns the most recently seen device that is eligible for a connection, and the next time
+    /// at which a waiting device becomes eligible.
     pub fn choose(&self, now_ms: u64, own: &LocalNodeState) -> (Option<Address>, Option<u64>) {
         let mut chosen: Option<(u64, Address)> = None;
         let mut next: Option<u64> = None;
         for (address, contact) in &self.known {
             match self.judge(now_ms, own, *address) {
                 Choice::Connect => chosen = chosen.max(Some((contact.seen_ms, *address))),
-                // Later than that it is not there any more.
+                // Ignore waits that end after the sighting has expired.
                 Choice::Wait { until_ms } | Choice::TheirTurn { until_ms }
                     if until_ms < contact.seen_ms + self.patience.there_ms =>
                 {
@@ -262,7 +266,7 @@ impl Contacts {
         (chosen.map(|(_, address)| address), next)
     }
 
-    /// All connections are gone with the adapter.
+    /// Marks all devices as disconnected. Call this when the adapter is lost.
     pub fn forget_connections(&mut self) {
         self.known.values_mut().for_each(|contact| contact.connected = false);
     }
@@ -347,7 +351,7 @@ mod tests {
         assert_eq!(contacts.judge(8_000, &own(6), at(1)), Choice::Connect);
         let hidden = LocalNodeState { seen: false, ..own(6) };
         assert_eq!(contacts.judge(0, &hidden, at(1)), Choice::Connect);
-        // A new id is a new beginning.
+        // A new beacon id restarts the wait.
         contacts.see(8_500, at(1), &node(4, [8; 32]));
         let their_turn = Choice::TheirTurn { until_ms: 16_500 };
         assert_eq!(contacts.judge(8_500, &own(6), at(1)), their_turn);

@@ -3,7 +3,7 @@
 
 use zeroize::{Zeroize, ZeroizeOnDrop};
 
-/// Fresh secrets, one after the other.
+/// Generator of 32-byte secrets, based on a hash ratchet.
 #[derive(Zeroize, ZeroizeOnDrop)]
 pub(super) struct Entropy {
     state: [u8; 32],
@@ -20,14 +20,15 @@ impl Entropy {
         Entropy { state }
     }
 
-    /// The next secret; the state that led to it is gone.
+    /// Returns the next secret and overwrites the state that produced it.
     pub(super) fn next(&mut self) -> [u8; 32] {
         let secret = blake3::derive_key("hundi 2026 ble entropy secret v1", &self.state);
         self.state = blake3::derive_key("hundi 2026 ble entropy state v1", &self.state);
         secret
     }
 
-    /// A number below `bound`, or 0; the bias is below one in 2^32 for the bounds that occur here.
+    /// Returns a random number below `bound`, or 0 if `bound` is 0. The modulo bias is below 2^-32
+    /// for the bounds in use.
     pub(super) fn below(&mut self, bound: u64) -> u64 {
         let [a, b, c, d, e, f, g, h, ..] = self.next();
         u64::from_le_bytes([a, b, c, d, e, f, g, h]).checked_rem(bound).unwrap_or(0)

@@ -8,11 +8,11 @@ use thiserror::Error;
 
 use crate::ble::limits::{FRAGMENT_BYTES_MAX, WINDOW_FRAGMENTS};
 
-/// Numbers on the wire wrap around here. 128 times the window: a fragment must be older than 4,000
-/// others before it could pass for a new one.
+/// Modulus of fragment numbers on the wire. At 128 times the window, a fragment must be delayed by
+/// about 4,000 others to be mistaken for a new one.
 pub const NUMBERS: u64 = 1 << 12;
 
-/// Bytes in front of a piece of stream.
+/// Size of the fragment header, in bytes.
 pub const HEADER_BYTES: usize = 2;
 
 const DATA: u16 = 1;
@@ -20,62 +20,63 @@ const ACK: u16 = 2;
 const RESET: u16 = 4;
 const FIRST: u16 = 8;
 
-/// What a fragment says.
+/// A decoded fragment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fragment<'a> {
-    /// A piece of the stream, an acknowledgement, or both; never neither.
+    /// Stream data, an acknowledgement, or both. At least one is present.
     Parts {
-        /// What the sender has received.
+        /// Acknowledgement of the data that the fragment's sender has received.
         ack: Option<Ack>,
-        /// What it has to say.
+        /// Stream data from the fragment's sender.
         data: Option<Data<'a>>,
     },
-    /// The sender has given the link up: forget it.
+    /// The sender has aborted the link.
     Reset,
 }
 
-/// A numbered piece of the stream.
+/// A numbered segment of the byte stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Data<'a> {
-    /// Its number modulo [`NUMBERS`]; the first of a stream is 0.
+    /// Fragment number modulo [`NUMBERS`], starting at 0.
     pub number: u16,
-    /// Whether it is the first of its stream, not one that comes round to 0 again. So an end that
-    /// began anew on an old connection is noticed.
+    /// Whether this is the stream's first fragment, as opposed to a number that has wrapped to 0.
+    /// Reveals a peer that restarts on an existing connection.
     pub first: bool,
-    /// 1 byte or more.
+    /// The payload, at least one byte.
     pub bytes: &'a [u8],
 }
 
-/// What an end has received, and how much more it takes.
+/// A selective acknowledgement, with the receive window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ack {
-    /// The number, modulo [`NUMBERS`], of the first fragment that is missing.
+    /// Number of the first missing fragment, modulo [`NUMBERS`].
     pub next: u16,
-    /// How many fragments from `next` on the sender of this has room for.
+    /// Receive window: the number of fragments accepted from `next` onwards.
     pub room: u8,
-    /// Bit n: fragment `next` + 1 + n has arrived, too.
+    /// Bitmap of fragments received out of order: bit n is set if `next + 1 + n` has arrived.
     pub beyond: u32,
 }
 
-/// Why bytes are no fragment. No honest end sends them: end the link.
+/// Reason why a fragment is invalid. Honest peers never send one, so the caller should end the
+/// link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// It ends too early, or says nothing.
+    /// The fragment is truncated, or has neither data nor an acknowledgement.
     #[error("fragment is too short")]
     Short,
-    /// Longer than [`FRAGMENT_BYTES_MAX`].
+    /// The fragment is longer than [`FRAGMENT_BYTES_MAX`].
     #[error("fragment of {bytes} bytes; at most {FRAGMENT_BYTES_MAX} are allowed")]
     TooLong {
-        /// The fragment's length.
+        /// Size of the fragment, in bytes.
         bytes: usize,
     },
-    /// Another spelling of what has one, or a kind that this version does not know.
+    /// The encoding is not canonical, or has invalid flags or fields.
     #[error("malformed fragment")]
     Unknown,
 }
 
 impl Ack {
-    /// Bytes that it adds to a fragment.
+    /// Returns the encoded size of the acknowledgement, in bytes.
     pub fn encoded_bytes(&self) -> usize {
         3 + self.bitmap_bytes()
     }
@@ -86,14 +87,15 @@ impl Ack {
 
     fn encode(&self, to: &mut Vec<u8>) {
         let bitmap = self.bitmap_bytes();
-        // At most 4, so it fits the upper bits.
+        // The bitmap length is at most 4, so it fits in the upper four bits.
         let word = (self.next & 0x0fff) | ((bitmap as u16) << 12);
         to.extend_from_slice(&word.to_le_bytes());
         to.push(self.room);
         to.extend_from_slice(&self.beyond.to_le_bytes()[..bitmap]);
     }
 
-    /// The acknowledgement at the front of `bytes`, and what is behind it.
+    /// Decodes the acknowledgement at the start of `bytes`, and returns it with the remaining
+    /// bytes.
     fn decode(bytes: &[u8]) -> Result<(Self, &[u8]), DecodeError> {
         let [low, high, room, rest @ ..] = bytes else {
             return Err(DecodeError::Short);
@@ -115,7 +117,7 @@ impl Ack {
 }
 
 impl Fragment<'_> {
-    /// The bytes of a fragment.
+    /// Encodes the fragment.
     pub fn encode(&self) -> Vec<u8> {
         let (ack, data) = match self {
             Fragment::Parts { ack, data } => (ack, data),
@@ -142,10 +144,10 @@ impl Fragment<'_> {
     }
 }
 
-/// One fragment. Pure; also an entry point for fuzzing.
+/// Decodes a fragment. Also a fuzzing entry point.
 ///
 /// # Errors
-/// [`DecodeError`]: each fragment has one spelling, anything else is refused.
+/// Returns [`DecodeError`] unless `bytes` is the canonical encoding of a fragment.
 pub fn decode(bytes: &[u8]) -> Result<Fragment<'_>, DecodeError> {
     if bytes.len() > FRAGMENT_BYTES_MAX {
         return Err(DecodeError::TooLong { bytes: bytes.len() });
@@ -178,14 +180,15 @@ pub fn decode(bytes: &[u8]) -> Result<Fragment<'_>, DecodeError> {
     }
 }
 
-/// A number on the wire as a distance from `from`, forwards or backwards, whichever is nearer.
+/// Returns the shortest signed distance from the full fragment number `from` to the wire number
+/// `number`, allowing for wrap-around.
 pub fn distance(from: u64, number: u16) -> i64 {
     let ahead = u64::from(number).wrapping_sub(from) % NUMBERS;
     let signed = i64::try_from(ahead).unwrap_or(0);
     if ahead < NUMBERS / 2 { signed } else { signed - NUMBERS as i64 }
 }
 
-/// A number as it is on the wire.
+/// Reduces a full fragment number to its wire form, modulo [`NUMBERS`].
 pub fn wire(number: u64) -> u16 {
     (number % NUMBERS) as u16
 }

@@ -1,31 +1,32 @@
 //! Stream preamble: the three bytes (version, handshake pattern, tag) that a central sends first.
 
-/// Bytes of a hello.
+/// Size of an encoded [`Hello`], in bytes.
 pub const HELLO_BYTES: usize = 3;
 
-/// The version, in the upper half of the first byte.
+/// Protocol version, stored in the high nibble of the first byte.
 const VERSION: u8 = 1;
 
-/// Which handshake follows.
+/// The Noise handshake pattern that follows the hello.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pattern {
-    /// Noise XX.
+    /// Noise XX, for a mesh peer whose key is unknown.
     Stranger,
-    /// Noise IK, with the session's key.
+    /// Noise IK, for a payee whose session key is known from its payment request.
     Payee,
 }
 
-/// How a central begins.
+/// The preamble with which a central starts a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// Which handshake follows.
+    /// The handshake pattern that follows.
     pub pattern: Pattern,
-    /// The link's name in every fragment that the peripheral sends.
+    /// Random link identifier. The peripheral prefixes it to every fragment, so that the central
+    /// can ignore notifications meant for others.
     pub tag: [u8; 2],
 }
 
 impl Hello {
-    /// The bytes of a hello.
+    /// Encodes the hello.
     pub fn encode(&self) -> [u8; HELLO_BYTES] {
         let pattern = match self.pattern {
             Pattern::Stranger => 0,
@@ -34,7 +35,7 @@ impl Hello {
         [(VERSION << 4) | pattern, self.tag[0], self.tag[1]]
     }
 
-    /// A hello, or nothing if the bytes are none of this version.
+    /// Decodes a hello. Returns `None` if the length, version or pattern is wrong.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let [kind, one, two] = bytes else {
             return None;
@@ -47,13 +48,14 @@ impl Hello {
         Some(Hello { pattern, tag: [*one, *two] })
     }
 
-    /// What both ends must agree on before they agree on anything else: the prologue of the
-    /// handshake. It holds the hello as sent, so nobody changes it unnoticed.
+    /// Builds the Noise prologue, on which both peers must agree: the hello, the network tag (up to
+    /// 255 bytes) and any session UUID. Including the hello makes the handshake fail if it was
+    /// altered.
     pub fn prologue(&self, network: &[u8], session: Option<&[u8; 16]>) -> Vec<u8> {
         let network = &network[..network.len().min(255)];
         let mut prologue = b"hundi ble link v1".to_vec();
         prologue.extend_from_slice(&self.encode());
-        // At most 255.
+        // The length is at most 255, so the cast is lossless.
         prologue.push(network.len() as u8);
         prologue.extend_from_slice(network);
         prologue.extend_from_slice(session.map_or(&[][..], |uuid| &uuid[..]));

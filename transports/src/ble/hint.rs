@@ -11,14 +11,14 @@ use thiserror::Error;
 
 const SCHEME: &str = "ble:";
 
-/// A payee's session as its payer knows it.
+/// The details that a payer needs to find and authenticate a payee, valid for one payment request.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Session {
-    /// The service UUID that the payee advertises, random for this request.
+    /// Random service UUID that the payee advertises.
     pub uuid: [u8; 16],
-    /// The public half of a link key that was made for this request alone.
+    /// The payee's one-time X25519 public key.
     pub key: [u8; 32],
-    /// The number (PSM) of the payee's L2CAP channel, if it has one.
+    /// The payee's L2CAP channel number (PSM), if it has one.
     pub psm: Option<u16>,
 }
 
@@ -29,19 +29,19 @@ impl fmt::Debug for Session {
     }
 }
 
-/// Why a text is no hint of this kind.
+/// Reason why a text is not a valid Bluetooth hint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// It is a hint of another kind: leave it to others.
+    /// The text does not start with `ble:`. It may be a hint for another transport.
     #[error("not a Bluetooth hint")]
     Scheme,
-    /// Not what anybody would write: ignore it.
+    /// The text starts with `ble:` but is malformed, and should be ignored.
     #[error("a damaged Bluetooth hint")]
     Damaged,
 }
 
 impl Session {
-    /// The text of the hint, 71 bytes.
+    /// Encodes the session as a 71-character hint.
     pub fn encode(&self) -> String {
         let mut bytes = self.uuid.to_vec();
         bytes.extend_from_slice(&self.key);
@@ -50,10 +50,10 @@ impl Session {
     }
 }
 
-/// The session that a hint names. Pure; also an entry point for fuzzing.
+/// Parses a hint into the payee's session. Also a fuzzing entry point.
 ///
 /// # Errors
-/// [`DecodeError`]: each session has one text.
+/// Returns [`DecodeError`] unless `text` is the canonical encoding of a session.
 pub fn decode(text: &str) -> Result<Session, DecodeError> {
     let encoded = text.strip_prefix(SCHEME).ok_or(DecodeError::Scheme)?;
     let bytes = BASE64URL_NOPAD.decode(encoded.as_bytes()).map_err(|_| DecodeError::Damaged)?;

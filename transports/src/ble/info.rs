@@ -7,42 +7,44 @@ use thiserror::Error;
 
 use crate::ble::advertisement::{BEACON_BYTES, Beacon};
 
-/// The version that this page describes.
+/// Version of the INFO format that this module implements.
 pub const VERSION: u8 = 1;
 
-/// Bytes of the value. A longer one is read as well: what is behind belongs to later versions.
+/// Size of an encoded [`Info`], in bytes. Readers ignore extra bytes, which are reserved for later
+/// versions.
 pub const INFO_BYTES: usize = 15;
 
-/// What a peripheral says of itself.
+/// Value of a peripheral's INFO characteristic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Info {
-    /// The number (PSM) of its L2CAP channel, if it has one.
+    /// The peripheral's L2CAP channel number (PSM), if it has one.
     pub psm: Option<u16>,
-    /// Bytes of the longest unit that the channel takes.
+    /// Largest L2CAP SDU that the channel accepts, in bytes.
     pub unit_bytes_max: u16,
-    /// Its beacon. None while it shows a payee's session, which nothing may tie to its id.
+    /// The peripheral's beacon. `None` while it advertises a payment session, which must not be
+    /// linkable to its id.
     pub beacon: Option<Beacon>,
 }
 
-/// Why a value is no INFO. Another device, or one of another time: do not go on.
+/// Reason why an INFO value is invalid. The central should disconnect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// Too short.
+    /// The value is shorter than [`INFO_BYTES`].
     #[error("INFO of {bytes} bytes; {INFO_BYTES} are needed")]
     Short {
-        /// The value's length.
+        /// Size of the value, in bytes.
         bytes: usize,
     },
-    /// A version that this end does not speak.
+    /// The version is unsupported.
     #[error("unsupported version {version}; expected {VERSION}")]
     Version {
-        /// The other end's version.
+        /// The peer's version.
         version: u8,
     },
 }
 
 impl Info {
-    /// The bytes of the value.
+    /// Encodes the characteristic value.
     pub fn encode(&self) -> [u8; INFO_BYTES] {
         let mut bytes = [0; INFO_BYTES];
         bytes[0] = VERSION;
@@ -55,10 +57,10 @@ impl Info {
     }
 }
 
-/// The value as read. Pure; also an entry point for fuzzing.
+/// Decodes an INFO value, ignoring extra bytes. Also a fuzzing entry point.
 ///
 /// # Errors
-/// [`DecodeError`].
+/// Returns [`DecodeError`] if the value is too short or has another version.
 pub fn decode(bytes: &[u8]) -> Result<Info, DecodeError> {
     let short = DecodeError::Short { bytes: bytes.len() };
     match bytes {

@@ -3,91 +3,92 @@
 
 use crate::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES, MESSAGE_BYTES_MAX};
 
-/// Bytes of the shortest fragment that a radio may be limited to: ATT begins at an MTU of 23, of
-/// which 3 are its own header.
+/// Smallest fragment size limit of a connection, in bytes: the default ATT MTU of 23 minus the
+/// 3-byte ATT header.
 pub const FRAGMENT_BYTES_MIN: usize = 20;
 
-/// Bytes of the longest fragment, on an L2CAP channel: what Linux takes as one unit without asking.
-/// GATT ends at 512, the longest attribute.
+/// Maximum fragment size, in bytes, reached on an L2CAP channel. GATT fragments are limited to 512,
+/// the maximum attribute size.
 pub const FRAGMENT_BYTES_MAX: usize = 2_048;
 
-/// Fragments under way in one direction. At an MTU of 185 and a round trip of 90 ms they are
-/// 64 kB/s, about what such a phone's radio carries; a payment's first message, 9 fragments, always
-/// goes in one flight.
+/// Maximum number of fragments in flight per direction. At an MTU of 185 and a 90 ms round trip
+/// this gives 64 kB/s, about such a phone's capacity. A payment's first message (9 fragments) fits
+/// in one window.
 pub const WINDOW_FRAGMENTS: u64 = 32;
 
-/// Fragments after which a receiver acknowledges at once: a quarter of the window, so that a sender
-/// never stops for an acknowledgement that was only late.
+/// Number of received fragments that triggers an immediate acknowledgement. A quarter of the
+/// window, so that delayed acknowledgements never stall the sender.
 pub const ACK_FRAGMENTS: u64 = WINDOW_FRAGMENTS / 4;
 
-/// How long an acknowledgement waits for data to ride with. One to two connection intervals of a
-/// phone (30 ms), and well below the shortest time after which anybody sends again.
+/// Maximum delay of an acknowledgement while it waits to be piggybacked on data. Up to two
+/// connection intervals (30 ms each), and well below the minimum retransmission timeout.
 pub const ACK_DELAY_MS: u64 = 60;
 
-/// Transmissions acknowledged after a fragment's own from which the fragment counts as lost. With
-/// EATT a stack spreads fragments over up to five bearers; 8 is beyond what they overtake.
+/// Reordering threshold: a fragment counts as lost once a transmission this many later is
+/// acknowledged. Enhanced ATT spreads fragments over up to five bearers, which reorders them by
+/// less.
 pub const OVERTAKEN_MAX: u64 = 8;
 
-/// The time after which a fragment is sent again before a round trip was measured. A phone may
-/// begin with an interval of 50 ms and skip several events.
+/// Retransmission timeout before a round trip has been measured. A phone may start with a 50 ms
+/// connection interval and skip several events.
 pub const RESEND_FIRST_MS: u64 = 1_000;
 
-/// The shortest time after which a fragment is sent again: the delay of an acknowledgement and
-/// four connection intervals of 30 ms, with room for a busy phone.
+/// Minimum retransmission timeout: the acknowledgement delay plus four 30 ms connection intervals,
+/// with a margin for a busy phone.
 pub const RESEND_MIN_MS: u64 = 250;
 
-/// The longest time between two attempts. In the 10 s of an opening each fragment has six, and over
-/// air that loses every fifth the opening then fails once in 300 times; with 4 s it has four, and
-/// fails once in 100.
+/// Maximum retransmission timeout. It allows each fragment six attempts within the 10 s handshake
+/// timeout, so at 20% loss one handshake in 300 fails. With 4 s, one in 100 would.
 pub const RESEND_MAX_MS: u64 = 2_000;
 
-/// The fewest fragments under way that losses reduce a sender to: with fewer every round trip would
-/// wait for an acknowledgement that waits for more.
+/// Minimum congestion window, in fragments. With a smaller one, every round trip would wait for a
+/// delayed acknowledgement.
 pub const FLIGHT_MIN: u64 = ACK_FRAGMENTS;
 
-/// Bytes of the longest handshake message, and of any frame before the other end has shown that it
-/// is alive and holds its key. A payment with 64 names in its checkpoint is below 3 KiB.
+/// Maximum size of a handshake message, and of any frame from an unconfirmed peer, in bytes. A peer
+/// is confirmed once it proves that it holds its key and is not a replay. Even a payment whose bank
+/// checkpoint lists 64 outcomes is below 3 KiB.
 pub const OPENING_FRAME_BYTES_MAX: usize = 4_096;
 
-/// Bytes that a receiver keeps of fragments that came too early, before the other end is
-/// authenticated. With the frame that is being put together, one stranger holds 8 KiB.
+/// Maximum bytes of out-of-order fragments buffered for an unconfirmed peer. Together with a
+/// partial frame, such a peer can occupy 8 KiB.
 pub const OPENING_EARLY_BYTES_MAX: usize = 4_096;
 
-/// The longest payload that rides in the first message of a known payee: the longest frame without
-/// what Noise IK adds.
+/// Maximum payload of a payer's first handshake message, in bytes: the frame limit minus the Noise
+/// IK overhead.
 pub const FIRST_PAYLOAD_BYTES_MAX: usize = OPENING_FRAME_BYTES_MAX - 96;
 
-/// Bytes that arrived in order and that the layer above has not taken, before the sender is stopped:
-/// about a second of the radio.
+/// Receive buffer limit, in bytes: about a second of radio traffic. The receive window closes once
+/// this much in-order data is unread.
 pub const INBOX_BYTES_MAX: usize = MESSAGE_BYTES_MAX;
 
-/// Bytes accepted for sending that have not left as fragments yet.
+/// Send buffer limit, in bytes, for data that has not been fragmented yet.
 pub const OUTBOX_BYTES_MAX: usize = 2 * (FRAME_BYTES_MAX + FRAME_PREFIX_BYTES);
 
-/// How long a link may take to come up, and to show after it that the other end is not a replay.
-/// Cold phones need below 1.5 s; 10 s leaves room for a radio that is shared with a headset.
+/// Timeout for completing the handshake and confirming that the peer is not a replay. A cold phone
+/// needs under 1.5 s; 10 s allows for a radio that is shared with a headset.
 pub const OPENING_MS: u64 = 10_000;
 
-/// How long an answer waits for the layer above, so that handshake and receipt leave together: a
-/// payee verifies and makes durable in some 30 ms.
+/// Time for which the last handshake message waits for the caller's first message, so that both are
+/// sent together. A payee verifies and persists a payment in about 30 ms.
 pub const ANSWER_WAIT_MS: u64 = 100;
 
-/// How long nothing may be heard although something is expected, before a link is given up.
+/// Receive timeout: a link that receives no fragment for this long is closed.
 pub const SILENCE_MS: u64 = 15_000;
 
-/// Without anything to say an end says that it is there this often, so that a link on which nobody
-/// speaks is not taken for a dead one. A radio that is awake for its connection events anyway
-/// spends next to nothing on it.
+/// Idle time after which a keep-alive is sent, so that a quiet link does not time out. It costs
+/// almost no power, because the radio wakes for connection events anyway.
 pub const KEEP_ALIVE_MS: u64 = 5_000;
 
-/// How long a closing end waits for the other end to have heard everything.
+/// Time that a closing link waits for its remaining data to be acknowledged.
 pub const CLOSING_MS: u64 = 1_000;
 
-/// Connections at once, whoever began them. Phones promise no more than 7, and headsets and watches
-/// want some of them.
+/// Default limit on simultaneous connections, inbound and outbound together. Phones guarantee at
+/// most 7, shared with headsets and watches.
 pub const CONNECTIONS_MAX: usize = 4;
 
-/// Devices remembered for back-off. A market square; the longest unseen goes first.
+/// Maximum number of devices tracked for backoff, enough for a busy market. The least recently seen
+/// is evicted first.
 pub const CONTACTS_MAX: usize = 256;
 
 const _: () = assert!(WINDOW_FRAGMENTS <= 32, "an acknowledgement's bitmap has 32 bits");

@@ -25,55 +25,59 @@ mod opening;
 
 use opening::Responder;
 
-/// Bytes of what each end of a link between strangers says of itself in the handshake, sealed: the
-/// id under which it advertises.
+/// Size of a greeting, in bytes. The greeting is the beacon id that each mesh peer sends,
+/// encrypted, in the handshake.
 pub const GREETING_BYTES: usize = 4;
 
-/// What a link reports, in order: at most one `Up`, then messages, once `Down`.
+/// An event from a [`Link`]. The order is at most one `Up`, any messages, and one `Down`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The link is usable from here on.
+    /// The handshake has completed and messages can be sent.
     Up {
-        /// The value that both ends share and nobody else can predict.
+        /// Channel binding that both peers share and third parties cannot predict.
         handshake_hash: HandshakeHash,
-        /// The id under which the other end says it advertises; between strangers only.
+        /// The beacon id that the peer claims, unauthenticated. Present only on mesh links.
         greeting: Option<[u8; GREETING_BYTES]>,
     },
-    /// A message that this link alone could bring.
+    /// A message that is bound to this link and cannot be a replay.
     Message(Vec<u8>),
-    /// The message that came with the handshake. It is sealed to this end, but anybody may have
-    /// recorded and repeated it: it may only lead to what is harmless twice.
+    /// The message carried in a payer's handshake. It is encrypted to this peer, but an attacker
+    /// can replay it, so handle it idempotently.
     Replayable(Vec<u8>),
-    /// The link is gone.
+    /// The link has closed.
     Down(CloseReason),
 }
 
-/// Whom a central connects to.
+/// The peer that a central connects to, which determines the handshake pattern.
 #[derive(Clone, Debug)]
 pub enum Callee {
-    /// Anybody: Noise XX.
+    /// A mesh peer whose key is unknown (Noise XX).
     Stranger,
-    /// The payee whose request was scanned: Noise IK.
+    /// The payee of a scanned payment request (Noise IK).
     Payee {
-        /// The session that its request names.
+        /// The session from the payment request's hint.
         session: Session,
-        /// The first message, which rides with the handshake if it is not too long for that.
+        /// The first message. It is sent in the handshake if it fits, and otherwise directly after.
         first: Vec<u8>,
     },
 }
 
-/// What a link is told when it is made.
+/// Parameters for creating a [`Link`].
 #[derive(Clone, Debug)]
 pub struct Setting<'a> {
-    /// What separates networks: both ends must have the same. At most 255 bytes are used.
+    /// Network tag, which must match on both peers. Only the first 255 bytes are used.
     pub network: &'a [u8],
-    /// The id under which this end advertises.
+    /// This node's beacon id, which mesh links send in the handshake.
     pub greeting: [u8; GREETING_BYTES],
-    /// Fresh and secret: keys and the link's tag come from it.
+    /// Fresh secret randomness, from which the link's keys and tag are derived.
     pub entropy: [u8; 32],
 }
 
-/// One end of a link.
+/// One end of an encrypted link over a Bluetooth connection.
+///
+/// Create it with [`Link::initiate`] or [`Link::respond`]. Pass incoming values to
+/// [`Link::receive`], and call [`Link::on_time`] at [`Link::deadline`]. After each call, drain
+/// [`Link::transmit`] and [`Link::next_event`].
 #[derive(Debug)]
 pub struct Link {
     stage: Stage,
@@ -86,9 +90,10 @@ pub struct Link {
     began_ms: u64,
     heard_ms: u64,
     said_ms: u64,
-    /// Until then new data waits for more, so that it leaves in one flight.
+    /// Time until which outgoing data is held back, so that it is sent together with the next
+    /// message.
     hold_until: Option<u64>,
-    /// Whether the other end has shown that it takes part now, and is no replay.
+    /// Whether the peer has proved that it is live and not a replay.
     confirmed: bool,
     /// A first message that was too long for the handshake.
     deferred: Option<Vec<u8>>,
@@ -98,14 +103,14 @@ pub struct Link {
 
 #[derive(Debug)]
 enum Stage {
-    /// The other end has not said how it begins.
+    /// The peripheral is waiting for the central's hello.
     Hello(Box<Responder>),
     Handshake(Box<Handshake>),
     Open(Box<Channel>),
     Over,
 }
 
-/// An end that is not there yet: messages before it are still to be taken or to be sent.
+/// A pending close, which waits for remaining data to be delivered or acknowledged.
 #[derive(Clone, Copy, Debug)]
 struct Ending {
     reason: CloseReason,
@@ -133,46 +138,49 @@ impl Link {
         }
     }
 
-    /// Whether this end began.
+    /// Returns whether this end is the central, which initiated the link.
     pub fn initiator(&self) -> bool {
         self.initiator
     }
 
-    /// Whether it is one of a session: with the payee of a request, or with its payer.
+    /// Returns whether this is a payment link, between a payer and a payee's session.
     pub fn is_of_session(&self) -> bool {
         self.hello.is_some_and(|hello| hello.pattern == Pattern::Payee)
     }
 
-    /// The name by which this link's central knows its fragments, once it has said it.
+    /// Returns the tag that marks the peripheral's fragments, or `None` before the hello.
     pub fn tag(&self) -> Option<[u8; 2]> {
         self.hello.map(|hello| hello.tag)
     }
 
-    /// Since when the other end has had its time to show that it takes part; none once it has.
+    /// Returns the time at which the handshake timeout started, or `None` once the peer is
+    /// confirmed as live and not a replay.
     pub fn unconfirmed_since_ms(&self) -> Option<u64> {
         (!self.confirmed).then_some(self.began_ms)
     }
 
-    /// Ends the link without a word, not even a reset.
+    /// Aborts the link as misbehaving, without sending a reset.
     pub fn forget(&mut self) {
         self.fail_quietly(CloseReason::Misbehaved);
         self.hello = None;
     }
 
-    /// Whether the handshake is through and nobody has ended the link.
+    /// Returns whether the handshake has completed and the link is not closing.
     pub fn is_open(&self) -> bool {
         matches!(self.stage, Stage::Open(_)) && self.ending.is_none()
     }
 
-    /// Whether the link has nothing more to do, once what [`Link::transmit`] still had is handed
-    /// over: its connection may go. A reset that cannot leave holds nothing up.
+    /// Returns whether the link has ended, so that the connection can be closed after draining
+    /// [`Link::transmit`]. An unsent reset does not delay this.
     pub fn is_over(&self, now_ms: u64) -> bool {
         let lingers = self.ending.is_some_and(|ending| now_ms < ending.at_ms);
         matches!(self.stage, Stage::Over) && !lingers
     }
 
-    /// Takes what one write, notification or unit of the connection brought. True if it begins
-    /// another link: its central began anew, and this link has ended.
+    /// Processes one received GATT write, notification or L2CAP fragment.
+    ///
+    /// Returns `true` if the central has started a new link on this connection. This link has then
+    /// ended, and the caller should pass the same bytes to a new responder.
     pub fn receive(&mut self, now_ms: u64, bytes: &[u8]) -> bool {
         let Some(bytes) = self.addressed(bytes) else {
             return false;
@@ -191,7 +199,7 @@ impl Link {
                 self.fail_quietly(CloseReason::Cut);
                 return true;
             }
-            // The other end has not heard that this one is gone: a reset may be lost, too.
+            // The peer is still sending to a closed link, so the earlier reset may have been lost.
             Fragment::Parts { data, .. } if over => {
                 self.reset_due |= data.is_some() && self.hello.is_some();
             }
@@ -203,8 +211,8 @@ impl Link {
         false
     }
 
-    /// What of a received value is a fragment of this link. A peripheral may not be able to notify
-    /// one central alone, so its fragments carry the link's tag.
+    /// Returns the fragment in a received value, or `None` if it is for another link. A
+    /// peripheral's notifications may reach all centrals, so they start with the link's tag.
     fn addressed<'a>(&self, bytes: &'a [u8]) -> Option<&'a [u8]> {
         if !self.initiator {
             return Some(bytes);
@@ -214,13 +222,14 @@ impl Link {
         (own == *tag).then_some(fragment)
     }
 
-    /// Whether the first fragment of a stream is not the one this link began with.
+    /// Returns whether a stream's first fragment has a different hello from this link's.
     fn is_another(&self, first: &[u8]) -> bool {
         let known = self.hello.filter(|_| !self.initiator);
         known.is_some_and(|hello| !first.starts_with(&hello.encode()))
     }
 
-    /// The next fragment to send, of at most `bytes_max` bytes; call again until there is none.
+    /// Returns the next fragment to send, of at most `bytes_max` bytes. Call repeatedly until it
+    /// returns `None`.
     pub fn transmit(&mut self, now_ms: u64, bytes_max: usize) -> Option<Vec<u8>> {
         let tag = match (self.initiator, self.hello) {
             (true, _) => &[][..],
@@ -230,7 +239,7 @@ impl Link {
         if core::mem::take(&mut self.reset_due) {
             return Some([tag, &Fragment::Reset.encode()].concat());
         }
-        // After a goodbye there is nothing to say any more, only to acknowledge.
+        // After receiving a goodbye, send only acknowledgements.
         let over = matches!(self.stage, Stage::Over);
         if over && self.ending.is_none() {
             return None;
@@ -241,7 +250,7 @@ impl Link {
         Some([tag, &fragment].concat())
     }
 
-    /// The next event. Not calling this is how back-pressure begins.
+    /// Returns the next event, if any. Not calling this applies back-pressure to the peer.
     pub fn next_event(&mut self, now_ms: u64) -> Option<Event> {
         if self.events.is_empty() {
             self.advance(now_ms);
@@ -258,10 +267,11 @@ impl Link {
         Some(Event::Down(ending.reason))
     }
 
-    /// Sends one message.
+    /// Queues a message, to be sent by [`Link::transmit`].
     ///
     /// # Errors
-    /// Every [`SendError`].
+    /// Returns [`SendError`] if the message is empty or too long, the link is not open, or the send
+    /// buffer is full.
     pub fn send(&mut self, message: &[u8]) -> Result<(), SendError> {
         check_message(message, MESSAGE_BYTES_MAX)?;
         if !self.is_open() {
@@ -275,7 +285,7 @@ impl Link {
         if self.say(&signal::encode_message(message)) { Ok(()) } else { Err(SendError::NoLink) }
     }
 
-    /// Closes the link: what was accepted for sending goes first.
+    /// Starts a graceful close: sends the queued messages, then a goodbye.
     pub fn close(&mut self, now_ms: u64) {
         if self.ending.is_some() || matches!(self.stage, Stage::Over) {
             return;
@@ -289,7 +299,8 @@ impl Link {
         self.ending = Some(Ending { reason: CloseReason::ClosedHere, at_ms });
     }
 
-    /// The connection is gone. What arrived whole before can still be taken.
+    /// Records that the connection was lost. Complete messages can still be read with
+    /// [`Link::next_event`].
     pub fn disconnected(&mut self, now_ms: u64) {
         self.reset_due = false;
         match &mut self.ending {
@@ -302,7 +313,7 @@ impl Link {
         }
     }
 
-    /// Lets happen what is due; then call [`Link::transmit`] and [`Link::next_event`].
+    /// Handles expired timers. Call [`Link::transmit`] and [`Link::next_event`] afterwards.
     pub fn on_time(&mut self, now_ms: u64) {
         self.pipe.on_time(now_ms);
         self.hold_until = self.hold_until.filter(|until| now_ms < *until);
@@ -318,20 +329,20 @@ impl Link {
             self.fail(CloseReason::Silent);
         } else if now_ms >= self.said_ms + KEEP_ALIVE_MS {
             self.said_ms = now_ms;
-            // What is under way already asks for an answer.
+            // Data in flight already elicits an acknowledgement, so it needs no keep-alive.
             if matches!(self.stage, Stage::Open(_)) && self.pipe.is_drained() {
                 self.say(&Signal::KeepAlive.encode());
             }
         }
     }
 
-    /// When something happens by itself.
+    /// Returns the time at which to call [`Link::on_time`] next.
     pub fn deadline(&self) -> Option<u64> {
         let ending = self.ending.map(|ending| ending.at_ms);
         if matches!(self.stage, Stage::Over) {
             return ending;
         }
-        // A peripheral says nothing before it knows whom to address.
+        // A peripheral cannot send before the hello has given it the link's tag.
         let pipe = self.hello.and_then(|_| self.pipe.deadline());
         if ending.is_some() {
             return pipe.into_iter().chain(ending).min();
@@ -342,8 +353,8 @@ impl Link {
         times.into_iter().flatten().min()
     }
 
-    /// When the link ends by itself if nothing is heard: what is due even while nothing can be
-    /// sent.
+    /// Returns the time at which the link times out. Use this instead of [`Link::deadline`] while
+    /// the connection cannot accept fragments.
     pub fn end_deadline(&self) -> Option<u64> {
         if self.ending.is_some() || matches!(self.stage, Stage::Over) {
             return self.ending.map(|ending| ending.at_ms);
@@ -352,7 +363,7 @@ impl Link {
         opening.into_iter().chain([self.heard_ms + SILENCE_MS]).min()
     }
 
-    /// Takes what has arrived in order as far as it makes whole frames.
+    /// Processes the received in-order data: the hello, then each complete frame.
     fn advance(&mut self, now_ms: u64) {
         if matches!(self.stage, Stage::Over) {
             return;
@@ -392,7 +403,7 @@ impl Link {
 
     fn on_signal(&mut self, now_ms: u64, signal: Signal) {
         match signal {
-            // Who has said goodbye hears nothing any more.
+            // Discard messages that arrive after the close has begun.
             Signal::Message(_) if self.ending.is_some() => {}
             Signal::Message(bytes) => self.events.push_back(Event::Message(bytes)),
             Signal::KeepAlive => {}
@@ -400,14 +411,14 @@ impl Link {
                 self.events.push_back(Event::Down(farewell.reason()));
                 self.stage = Stage::Over;
                 self.pipe.acknowledge(now_ms);
-                // The end that closes also ends the connection, once it has this acknowledgement.
+                // Linger, so that the closing peer can disconnect once it has this acknowledgement.
                 let at_ms = now_ms + CLOSING_MS;
                 self.ending = Some(Ending { reason: farewell.reason(), at_ms });
             }
         }
     }
 
-    /// The other end holds its key now: it may fill a window, and send the longest messages.
+    /// Marks the peer as confirmed, which lifts the limits on buffering and frame size.
     fn confirm(&mut self) {
         if !self.confirmed {
             self.confirmed = true;
@@ -416,7 +427,7 @@ impl Link {
         }
     }
 
-    /// Seals a signal and queues it.
+    /// Encrypts and queues a signal. Returns whether it succeeded.
     fn say(&mut self, signal: &[u8]) -> bool {
         debug_assert!(signal.len() <= SIGNAL_BYTES_MAX);
         let Stage::Open(channel) = &mut self.stage else {
@@ -432,10 +443,10 @@ impl Link {
         true
     }
 
-    /// Ends the link and lets the other end know that it has.
+    /// Aborts the link and schedules a reset to the peer.
     fn fail(&mut self, reason: CloseReason) {
         self.fail_quietly(reason);
-        // Before the hello there is nobody to address.
+        // A reset needs the tag from the hello.
         self.reset_due = self.hello.is_some();
     }
 
@@ -449,7 +460,7 @@ impl Link {
         self.stage = Stage::Over;
     }
 
-    /// Bytes held of both directions, for tests of the bounds.
+    /// Returns the bytes buffered in both directions, for tests of the memory limits.
     #[cfg(test)]
     pub(super) fn held_bytes(&self) -> usize {
         let taken = self.events.iter().map(|event| match event {

@@ -8,7 +8,7 @@ use crate::ble::fragment::{Data, Fragment, HEADER_BYTES, wire};
 use crate::ble::receiver::Receiver;
 use crate::ble::sender::Sender;
 
-/// One end of the stream: both directions.
+/// One end of a bidirectional reliable byte stream.
 #[derive(Debug)]
 pub struct Pipe {
     sender: Sender,
@@ -22,27 +22,27 @@ impl Default for Pipe {
 }
 
 impl Pipe {
-    /// Takes bytes for sending.
+    /// Queues bytes for sending. The caller must stay within [`Pipe::room`].
     pub fn queue(&mut self, bytes: &[u8]) {
         self.sender.queue(bytes);
     }
 
-    /// Bytes that may be queued without passing the bound; whoever queues keeps to it.
+    /// Returns the free space in the send buffer, in bytes.
     pub fn room(&self) -> usize {
         self.sender.room()
     }
 
-    /// Whether the other end has acknowledged everything that was queued.
+    /// Returns whether the peer has acknowledged all queued data.
     pub fn is_drained(&self) -> bool {
         self.sender.is_drained()
     }
 
-    /// The other end is authenticated: from here on it may fill a whole window.
+    /// Marks the peer as authenticated, which allows it a full window of out-of-order fragments.
     pub fn trust(&mut self) {
         self.receiver.trust();
     }
 
-    /// Takes a fragment's acknowledgement and its piece of the stream.
+    /// Processes a received fragment's acknowledgement and data. Resets are left to the caller.
     pub fn receive(&mut self, now_ms: u64, fragment: &Fragment<'_>) {
         let Fragment::Parts { ack, data } = fragment else {
             return;
@@ -55,19 +55,22 @@ impl Pipe {
         }
     }
 
-    /// The stream as far as it arrived in order since the last call. Not calling this is how
-    /// back-pressure begins.
+    /// Returns the in-order data received since the last call. Not calling this applies
+    /// back-pressure to the peer.
     pub fn take(&mut self, now_ms: u64) -> Vec<u8> {
         self.receiver.take(now_ms)
     }
 
-    /// What has arrived is acknowledged by the next fragment, data or not.
+    /// Schedules an immediate acknowledgement, with or without data.
     pub fn acknowledge(&mut self, now_ms: u64) {
         self.receiver.acknowledge(now_ms);
     }
 
-    /// The next fragment to send, of at most `bytes_max` bytes; call again until there is none.
-    /// `hold` keeps back new data (not acknowledgements), so that what follows soon rides with it.
+    /// Returns the next fragment to send, of at most `bytes_max` bytes. Call repeatedly until it
+    /// returns `None`.
+    ///
+    /// With `hold`, only acknowledgements are sent, so that queued data can share a fragment with
+    /// data that follows shortly.
     pub fn transmit(&mut self, now_ms: u64, bytes_max: usize, hold: bool) -> Option<Vec<u8>> {
         let ack = self.receiver.ack();
         let capacity = bytes_max.saturating_sub(HEADER_BYTES);
@@ -87,17 +90,17 @@ impl Pipe {
         Some(Fragment::Parts { ack, data }.encode())
     }
 
-    /// Lets happen what is due; then call [`Pipe::transmit`].
+    /// Handles expired retransmission timers. Call [`Pipe::transmit`] afterwards.
     pub fn on_time(&mut self, now_ms: u64) {
         self.sender.on_time(now_ms);
     }
 
-    /// When something happens by itself.
+    /// Returns the time of the next retransmission, window probe or acknowledgement.
     pub fn deadline(&self) -> Option<u64> {
         self.sender.deadline().into_iter().chain(self.receiver.ack_at()).min()
     }
 
-    /// Bytes held of both directions, for tests of the bounds.
+    /// Returns the bytes buffered in both directions, for tests of the memory limits.
     #[cfg(test)]
     pub(super) fn held_bytes(&self) -> usize {
         self.sender.held_bytes() + self.receiver.held_bytes()

@@ -30,10 +30,20 @@ use attempt::Attempt;
 use connection::Connection;
 use search::Search;
 
-/// What stands for the id of a device that gives none.
+/// Greeting sent in place of the beacon id when that must stay hidden.
 const NO_GREETING: [u8; GREETING_BYTES] = [0; GREETING_BYTES];
 
-/// One device's Bluetooth.
+/// Bluetooth state machine of one device (sans-IO).
+///
+/// A driver runs it in a loop:
+///
+/// 1. Pass each platform event or command to [`Radio::handle`] as an [`Input`], starting with
+///    [`Input::Powered`].
+/// 2. Execute the returned [`Output`]s in order, and cancel any [`Radio::obsolete_attempt`].
+/// 3. Serve [`Radio::beacon`] in the INFO characteristic.
+/// 4. Pass [`Input::Time`] at [`Radio::deadline`].
+///
+/// All times are milliseconds on the driver's monotonic clock.
 #[derive(Debug)]
 pub struct Radio {
     config: Config,
@@ -44,27 +54,27 @@ pub struct Radio {
     id: [u8; 4],
     rotate_at_ms: u64,
     held: [u8; 32],
-    /// The number of the newest payment that has no answer yet.
+    /// Number of the newest unanswered payment.
     awaits: Option<u32>,
-    /// What is on the air, and since when.
+    /// The active advertisement and its start time.
     advertised: Option<(Advertisement, u64)>,
-    /// What was on the air last, under the address of now.
+    /// The last advertisement sent from the current address.
     shown: Option<Advertisement>,
     new_address: bool,
     invited: Option<(Session, LinkKey)>,
-    /// Until when a payer is expected, and no peer looked for.
+    /// Time until which a payer is expected, which suspends mesh scans and connection attempts.
     expecting_until_ms: Option<u64>,
     search: Option<Search>,
     connecting: Option<Attempt>,
     connections: BTreeMap<ConnectionId, Connection>,
     links: u64,
-    /// When a device that is left alone may be connected to.
+    /// Next time at which a peer's backoff ends.
     choose_at_ms: Option<u64>,
 }
 
 impl Radio {
-    /// A device whose adapter is not there yet. `entropy` must be fresh and secret: the keys of all
-    /// links come from it.
+    /// Creates a radio whose adapter is off. `entropy` must be fresh and secret, because all link
+    /// keys are derived from it.
     pub fn new(now_ms: u64, config: Config, entropy: [u8; 32]) -> Self {
         let mut entropy = Entropy::new(entropy);
         let [a, b, c, d, ..] = entropy.next();
@@ -93,7 +103,8 @@ impl Radio {
         radio
     }
 
-    /// What INFO says of this device now: its beacon, unless it shows a session.
+    /// Returns the beacon to serve in the INFO characteristic, or `None` while a payment session is
+    /// advertised.
     pub fn beacon(&self) -> Option<Beacon> {
         self.invited.is_none().then(|| self.own_beacon())
     }
@@ -107,18 +118,18 @@ impl Radio {
         LocalNodeState { id: self.id, held: self.held, awaits: self.awaits, seen }
     }
 
-    /// The id that this device gives in a handshake: none (zeros) while it shows a session, or
-    /// whoever connects would learn whose it is.
+    /// Returns the id to send in a handshake. It is zeros while a payment session is advertised, so
+    /// that peers cannot link the session to this node.
     fn greeting(&self) -> [u8; GREETING_BYTES] {
         if self.invited.is_none() { self.id } else { NO_GREETING }
     }
 
-    /// Takes an input and says what is to be done, in this order. Never more than a few outputs
+    /// Processes one input and returns the outputs to execute, in order. There are at most a few
     /// per connection.
     #[must_use]
     pub fn handle(&mut self, now_ms: u64, input: Input) -> Vec<Output> {
         let mut outputs = Vec::new();
-        // These come by the hundred and change nothing about who is connected to.
+        // Skip planning for data inputs, which are frequent and do not affect peer selection.
         let planned = !matches!(input, Input::Received { .. } | Input::Sent { .. });
         self.take(now_ms, input, &mut outputs);
         let ended = self.run_links(now_ms, &mut outputs);
@@ -128,10 +139,12 @@ impl Radio {
         outputs
     }
 
-    /// Sends one message; then call [`Radio::handle`] with [`Input::Time`].
+    /// Queues a message on a link. Call [`Radio::handle`] with [`Input::Time`] afterwards to
+    /// transmit it.
     ///
     /// # Errors
-    /// Every [`SendError`].
+    /// Returns [`SendError`] if the message is empty or too long, the link is not open, or its send
+    /// buffer is full.
     pub fn send(&mut self, now_ms: u64, link: LinkId, bytes: &[u8]) -> Result<(), SendError> {
         let connection = self.of_link(link).ok_or(SendError::NoLink)?;
         connection.link.send(bytes)?;
@@ -139,28 +152,30 @@ impl Radio {
         Ok(())
     }
 
-    /// Whether it would connect to a device now, and the reason: for who wonders why it does not.
+    /// Returns whether the radio would connect to a device now, and if not, why. For diagnostics.
     pub fn judge(&self, now_ms: u64, address: Address) -> Choice {
         self.contacts.judge(now_ms, &self.own(), address)
     }
 
-    /// The UUID of the session that a payer is searching for, for use as a scan filter.
+    /// Returns the UUID of the session that a payer is searching for, for use as a scan filter.
     pub fn searched_session(&self) -> Option<[u8; 16]> {
         self.search.as_ref().map(|search| search.session.uuid)
     }
 
-    /// The address of each peer whose link is up, and its unauthenticated id if it gave one.
+    /// Returns the address of each peer whose link is up, with its unauthenticated beacon id if it
+    /// sent one.
     pub fn peers(&self) -> impl Iterator<Item = (Address, Option<[u8; 4]>)> {
         let linked = self.connections.values().filter(|connection| connection.id.is_some());
         linked.map(|connection| (connection.address, connection.greeting))
     }
 
-    /// Ends the pause between two mesh scans; then call [`Radio::handle`] with [`Input::Time`].
+    /// Ends the pause between two mesh scans. Call [`Radio::handle`] with [`Input::Time`]
+    /// afterwards.
     pub fn skip_scan_pause(&mut self) {
         self.scan.skip_pause();
     }
 
-    /// When something happens by itself.
+    /// Returns the time at which the driver must next pass [`Input::Time`], if any.
     pub fn deadline(&self) -> Option<u64> {
         let links = self.connections.values().filter_map(|connection| {
             connection.deadline(self.config.unsent_max, self.config.idle_ms)
@@ -206,7 +221,7 @@ impl Radio {
                 if let Some(connection) = self.connections.get_mut(&connection) {
                     connection.gone = true;
                     connection.link.disconnected(now_ms);
-                    // A peripheral that was connected to is seen by nobody until it says so again.
+                    // Re-advertise, because a connection stops legacy advertising.
                     self.advertised = None;
                 }
             }
@@ -250,7 +265,7 @@ impl Radio {
             return;
         }
         self.powered = powered;
-        // Whatever ran has ended with the adapter, whichever way it went.
+        // Any power change ends all advertising, scanning and connections.
         (self.advertised, self.connecting) = (None, None);
         self.scan.lost();
         self.contacts.forget_connections();
@@ -283,7 +298,7 @@ impl Radio {
             (Role::Central, Some(search)) if pays && !obsolete => {
                 Link::initiate(now_ms, &setting, search.callee())
             }
-            // The payer has given up meanwhile, or has another payee now.
+            // The payment was cancelled or replaced while connecting.
             (Role::Central, _) if pays => {
                 self.contacts.left(address);
                 return outputs.push(Output::Disconnect { connection: id });
@@ -321,7 +336,7 @@ impl Radio {
             return;
         };
         let tag = connection.link.tag();
-        // Whoever has not shown yet that it takes part gains no time by beginning anew.
+        // Restarting the link must not extend an unconfirmed peer's handshake timeout.
         let since_ms = connection.link.unconfirmed_since_ms().unwrap_or(now_ms);
         if connection.link.receive(now_ms, bytes) {
             let entropy = self.entropy.next();
@@ -335,8 +350,8 @@ impl Radio {
         }
     }
 
-    /// What is notified may reach every central that is connected. One that gives the tag of
-    /// another's link would have that link hear, and fall over, what is said to it.
+    /// Aborts a link whose tag is already in use. Notifications may reach every central, so a
+    /// duplicate tag would corrupt the other link.
     fn refuse_used_tag(&mut self, id: ConnectionId) {
         let tag_of = |connection: &Connection| match connection.role {
             Role::Peripheral => connection.link.tag(),
@@ -351,12 +366,12 @@ impl Radio {
         }
     }
 
-    /// Connections that take one of the places.
+    /// Returns the number of connection slots in use.
     fn occupied(&self) -> usize {
         self.connections.values().filter(|connection| !connection.gone).count()
     }
 
-    /// Runs every link as far as it goes now. True if one has ended.
+    /// Runs every link's timers, transmissions and events. Returns whether any link ended.
     fn run_links(&mut self, now_ms: u64, outputs: &mut Vec<Output>) -> bool {
         let mut ended = false;
         let ids: Vec<ConnectionId> = self.connections.keys().copied().collect();
@@ -395,7 +410,7 @@ impl Radio {
                 self.links += 1;
                 (connection.id, connection.greeting) = (Some(link), greeting);
                 if let Some(address) = greeting.and_then(|id| self.contacts.of_id(id)) {
-                    // A central may come from another address than it advertises under.
+                    // A central may connect from a different address than it advertises.
                     if connection.role == Role::Central {
                         self.contacts.left(connection.address);
                     }
@@ -418,7 +433,7 @@ impl Radio {
             (Event::Message(bytes), Some(link)) => {
                 connection.talked_ms = now_ms;
                 if connection.pays {
-                    // Answered, whatever the answer says: that was all.
+                    // Any response from the payee completes the search.
                     connection.link.close(now_ms);
                     self.search = None;
                 }
@@ -450,8 +465,9 @@ impl Radio {
     }
 }
 
-/// Both ends of a pair may have begun. The one with the higher id leaves the link it began, if it
-/// is the younger: what a liar says of its id ends no link that was there before.
+/// Deduplicates links when both peers have connected. The peer with the higher id closes the link
+/// that it initiated, but only if that is the newer one, so a forged id cannot end an existing
+/// link.
 impl Radio {
     fn leave_second(&mut self, now_ms: u64, id: ConnectionId) {
         let Some(younger) = self.connections.get(&id) else { return };

@@ -8,23 +8,23 @@ use crate::ble::limits::{
     WINDOW_FRAGMENTS,
 };
 
-/// What has arrived, in order and too early.
+/// Receive state: in-order data, out-of-order fragments and the acknowledgement timer.
 #[derive(Debug)]
 pub(super) struct Receiver {
-    /// The number that comes next.
+    /// Number of the next expected fragment.
     next: u64,
     early: BTreeMap<u64, Vec<u8>>,
     early_bytes: usize,
     early_bytes_max: usize,
-    /// In order, and not taken by the layer above.
+    /// In-order data that the caller has not read yet.
     ready: Vec<u8>,
-    /// Fragments that came since the last acknowledgement.
+    /// Number of fragments received since the last acknowledgement.
     unacknowledged: u64,
     ack_at: Option<u64>,
 }
 
 impl Receiver {
-    /// A receiver that trusts nobody yet.
+    /// Creates a receiver with the small reorder buffer for an unauthenticated peer.
     pub(super) fn new() -> Self {
         Receiver {
             next: 0,
@@ -37,21 +37,20 @@ impl Receiver {
         }
     }
 
-    /// From here on the whole window may come out of order.
+    /// Enlarges the reorder buffer to a full window.
     pub(super) fn trust(&mut self) {
         self.early_bytes_max = WINDOW_FRAGMENTS as usize * FRAGMENT_BYTES_MAX;
     }
 
-    /// Takes a piece of the stream. What there is no room for is left out as if it had been lost,
-    /// so that its sender brings it again.
+    /// Processes a data fragment. One that does not fit is dropped, and the sender retransmits it.
     pub(super) fn on_data(&mut self, now_ms: u64, data: &Data<'_>) {
         let ahead = distance(self.next, data.number);
         let is_new = (0..WINDOW_FRAGMENTS as i64).contains(&ahead) && self.room() > 0;
         let number = self.next + ahead.unsigned_abs();
-        // Else it is left from another stream.
+        // A mismatched `first` flag means that the fragment belongs to another stream.
         let fits = data.first == (number == 0);
         if !is_new || !fits || !self.keep(number, data.bytes) {
-            // Its sender does not know what is here: say so.
+            // Acknowledge immediately, because the sender's view is out of date.
             self.ack_at = Some(now_ms);
             return;
         }
@@ -61,7 +60,7 @@ impl Receiver {
         self.ack_at = Some(self.ack_at.map_or(at, |planned| planned.min(at)));
     }
 
-    /// Whether the piece was new and there was room for it.
+    /// Buffers a fragment. Returns false if it is a duplicate or does not fit.
     fn keep(&mut self, number: u64, bytes: &[u8]) -> bool {
         if number != self.next {
             if self.early.contains_key(&number)
@@ -83,10 +82,10 @@ impl Receiver {
         true
     }
 
-    /// The stream as far as it has arrived in order.
+    /// Takes the in-order data received so far.
     pub(super) fn take(&mut self, now_ms: u64) -> Vec<u8> {
         if self.room() == 0 {
-            // The sender waits for room.
+            // Tell the blocked sender that the window has reopened.
             self.ack_at = Some(now_ms);
         }
         core::mem::take(&mut self.ready)
@@ -96,32 +95,32 @@ impl Receiver {
         if self.ready.len() >= INBOX_BYTES_MAX { 0 } else { WINDOW_FRAGMENTS }
     }
 
-    /// What to tell the sender, if anything is new to it.
+    /// Returns the pending acknowledgement, if there is one.
     pub(super) fn ack(&self) -> Option<Ack> {
         self.ack_at?;
         let bits = self.early.keys().map(|number| 1_u32 << (number - self.next - 1).min(31));
         let beyond = bits.fold(0, |bitmap, bit| bitmap | bit);
-        // At most 32.
+        // The window is at most 32, so the cast is lossless.
         Some(Ack { next: wire(self.next), room: self.room() as u8, beyond })
     }
 
-    /// The next acknowledgement leaves at once.
+    /// Schedules an immediate acknowledgement.
     pub(super) fn acknowledge(&mut self, now_ms: u64) {
         self.ack_at = Some(now_ms);
     }
 
-    /// The acknowledgement has left.
+    /// Records that the pending acknowledgement was sent.
     pub(super) fn acknowledged(&mut self) {
         self.unacknowledged = 0;
         self.ack_at = None;
     }
 
-    /// When an acknowledgement leaves, with data or without.
+    /// Returns the time by which the pending acknowledgement must be sent, with or without data.
     pub(super) fn ack_at(&self) -> Option<u64> {
         self.ack_at
     }
 
-    /// Bytes held, for tests of the bounds.
+    /// Returns the buffered bytes, for tests of the memory limits.
     #[cfg(test)]
     pub(super) fn held_bytes(&self) -> usize {
         self.ready.len() + self.early.values().map(Vec::len).sum::<usize>()

@@ -2,30 +2,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How bad the air is.
+/// Loss, duplication and delay parameters of the simulated channel.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct FaultProfile {
     pub(super) lost_per_mille: u64,
     pub(super) doubled_per_mille: u64,
-    /// The shortest time that a fragment takes.
+    /// Minimum latency of a fragment.
     pub(super) early_ms: u64,
-    /// What a fragment takes longer at most; above 0 fragments overtake each other.
+    /// Maximum random extra latency. Any value above 0 reorders fragments.
     pub(super) late_ms_max: u64,
-    /// How long the radio is busy with one fragment; others of the same direction wait their turn.
+    /// Air time of one fragment. Other fragments in the same direction queue behind it.
     pub(super) turn_ms: u64,
 }
 
-/// Fragments under way between two ends.
+/// A simulated radio channel that holds the fragments in flight between two ends.
 #[derive(Debug)]
 pub(super) struct Air {
     dice: u64,
     weather: FaultProfile,
-    /// Until when the radio is busy, per direction.
+    /// Time until which each direction is busy.
     busy_ms: [u64; 2],
-    /// By time, then by the order in which they were sent: to whom, when sent, what.
+    /// Fragments keyed by arrival time and order. Each value is (recipient, send index, bytes).
     under_way: BTreeMap<(u64, u64), (usize, u64, Vec<u8>)>,
     sent: u64,
-    /// The numbers of those that are lost besides.
+    /// Indices of the fragments to drop in addition to random losses.
     doomed: BTreeSet<u64>,
     offered: u64,
     jumble: u64,
@@ -49,17 +49,17 @@ impl Air {
         }
     }
 
-    /// Lets a fragment be overtaken by so many later ones at most.
+    /// Reorders fragments by at most `places` positions, instead of delaying them randomly.
     pub(super) fn jumble_up_to(&mut self, places: u64) {
         self.jumble = places;
     }
 
-    /// Loses the fragments of these numbers, counted over both directions from 0.
+    /// Drops the fragments with these indices, counted from 0 across both directions.
     pub(super) fn lose(&mut self, doomed: BTreeSet<u64>) {
         self.doomed = doomed;
     }
 
-    /// How many fragments arrived behind one that was sent later.
+    /// Returns the number of fragments that arrived after one that was sent later.
     pub(super) fn overtakings(&self) -> usize {
         self.overtakings
     }
@@ -72,7 +72,7 @@ impl Air {
         (mixed ^ (mixed >> 31)) % bound
     }
 
-    /// Sends a fragment from one end to the other.
+    /// Sends a fragment from end `from` to the other end, applying the faults.
     pub(super) fn send(&mut self, now_ms: u64, from: usize, bytes: Vec<u8>) {
         self.offered += 1;
         if self.doomed.contains(&(self.offered - 1)) {
@@ -97,7 +97,7 @@ impl Air {
         }
     }
 
-    /// The next fragment that has arrived, and at whom.
+    /// Removes the next fragment that has arrived by `now_ms`, and returns it with its recipient.
     pub(super) fn arrive(&mut self, now_ms: u64) -> Option<(usize, Vec<u8>)> {
         let entry = self.under_way.first_entry().filter(|entry| entry.key().0 <= now_ms)?;
         let (to, sent, bytes) = entry.remove();
@@ -106,12 +106,12 @@ impl Air {
         Some((to, bytes))
     }
 
-    /// The fragment that arrives next.
+    /// Returns the fragment that will arrive next, with its recipient.
     pub(super) fn peek(&self) -> Option<(usize, &[u8])> {
         self.under_way.first_key_value().map(|(_, (to, _, bytes))| (*to, bytes.as_slice()))
     }
 
-    /// When the next fragment arrives.
+    /// Returns the arrival time of the next fragment.
     pub(super) fn due(&self) -> Option<u64> {
         self.under_way.first_key_value().map(|(key, _)| key.0)
     }

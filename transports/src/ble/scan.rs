@@ -5,25 +5,25 @@
 
 use std::collections::VecDeque;
 
-/// How often and how long a node listens; times in milliseconds.
+/// Scan duty cycle and the platform's rate limit. All times are in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScanConfig {
-    /// How long the mesh listens at a time.
+    /// Duration of each mesh scan.
     pub listen_ms: u64,
-    /// How long it rests in between. Listening costs a phone some 15 mA more than resting: 4 s of
-    /// 24 are about 2.5 mA, a percent of a battery in an hour and a half.
+    /// Pause between mesh scans. Scanning draws about 15 mA extra on a phone, so the default of 4 s
+    /// in every 24 averages 2.5 mA.
     pub rest_ms: u64,
-    /// Starts that a system allows within [`ScanConfig::window_ms`].
+    /// Number of scan starts that the platform allows per [`ScanConfig::window_ms`].
     pub starts_max: usize,
-    /// The time over which a system counts starts.
+    /// Length of the platform's rate limit window.
     pub window_ms: u64,
-    /// After how long a search begins again, where a report may be lost for good (BlueZ tells of a
-    /// device once). None leaves it running.
+    /// Interval at which a payee scan restarts, for platforms that report each device only once
+    /// (BlueZ). `None` keeps it running.
     pub restart_ms: Option<u64>,
 }
 
 impl Default for ScanConfig {
-    /// What Android allows.
+    /// Returns the settings for Android: at most five scan starts per 30 seconds.
     fn default() -> Self {
         ScanConfig {
             listen_ms: 4_000,
@@ -36,54 +36,55 @@ impl Default for ScanConfig {
 }
 
 impl ScanConfig {
-    /// On Linux nobody counts starts, and the first report may be lost.
+    /// Returns the settings for BlueZ, which has no rate limit but needs restarts to recover a
+    /// missed report.
     pub fn bluez() -> Self {
         ScanConfig { starts_max: 60, restart_ms: Some(1_500), ..ScanConfig::default() }
     }
 }
 
-/// What a node listens for.
+/// The kind of scan that the radio currently needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Want {
-    /// Nothing: the adapter is off, or all connections are taken.
+    /// No scan, for example because all connection slots are in use.
     Nothing,
-    /// Nodes of the mesh.
+    /// Periodic scans for mesh nodes.
     Mesh,
-    /// A payee somebody waits for: without a pause, at the highest rate.
+    /// A continuous, full-duty scan for a payee.
     Payee,
 }
 
-/// What the radio is told.
+/// A scan command for the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Start to listen; `fast` with the whole of the radio's time.
+    /// Start scanning.
     Start {
-        /// Whether somebody waits.
+        /// Whether this is a search for a payee, which needs the full duty cycle.
         fast: bool,
     },
-    /// Stop.
+    /// Stop scanning.
     Stop,
 }
 
-/// The state of listening.
+/// Scan scheduler, which applies the duty cycle and rate limit of a [`ScanConfig`].
 #[derive(Clone, Debug)]
 pub struct ScanPlan {
     config: ScanConfig,
-    /// What the running scan is for, and since when it runs.
+    /// Purpose and start time of the running scan.
     running: Option<(Want, u64)>,
-    /// Since when nobody listens, if anybody ever did.
+    /// Time at which the last scan stopped, or `None` if no pause applies.
     rests_since_ms: Option<u64>,
     starts: VecDeque<u64>,
 }
 
 impl ScanPlan {
-    /// Nobody listens yet; the first scan may start at once.
+    /// Creates an idle scheduler whose first scan can start immediately.
     pub fn new(config: ScanConfig) -> Self {
         let starts = VecDeque::with_capacity(config.starts_max);
         ScanPlan { config, running: None, rests_since_ms: None, starts }
     }
 
-    /// What to tell the radio now: nothing, one step, or a stop and a start.
+    /// Returns the commands that are due now: none, a start, a stop, or a stop followed by a start.
     pub fn steps(&mut self, now_ms: u64, want: Want) -> Vec<Step> {
         let mut steps = Vec::new();
         if let Some((running, since_ms)) = self.running {
@@ -121,12 +122,13 @@ impl ScanPlan {
         self.rests_since_ms = None;
     }
 
-    /// When the mesh listens again.
+    /// Returns the time at which the next mesh scan is due.
     fn rested_ms(&self) -> u64 {
         self.rests_since_ms.map_or(0, |since| since + self.config.rest_ms)
     }
 
-    /// Whether the system lets a scan start, one start being kept for a payment.
+    /// Returns whether the rate limit allows a scan to start. The last start is reserved for a
+    /// payment.
     fn may_start(&mut self, now_ms: u64, want: Want) -> bool {
         while self.starts.front().is_some_and(|start| start + self.config.window_ms <= now_ms) {
             self.starts.pop_front();
@@ -135,12 +137,12 @@ impl ScanPlan {
         self.starts.len() + kept < self.config.starts_max.max(2)
     }
 
-    /// The radio has lost its scan: the adapter went away, or says so.
+    /// Records that the scan stopped unexpectedly, for example because the adapter was lost.
     pub fn lost(&mut self) {
         self.running = None;
     }
 
-    /// When the next step may be due for this want.
+    /// Returns the next time at which [`ScanPlan::steps`] may return a command for `want`.
     pub fn deadline(&self, want: Want) -> Option<u64> {
         let start_free = || {
             let kept = usize::from(want != Want::Payee);
@@ -225,7 +227,7 @@ mod tests {
                     }
                 }
                 if let Some(deadline) = plan.deadline(want).filter(|due| *due > now_ms) {
-                    // Before its deadline the plan has nothing to say.
+                    // No command is due before the deadline.
                     prop_assert_eq!(plan.clone().steps(deadline - 1, want), []);
                 }
                 prop_assert_eq!(plan.steps(now_ms, want), []);

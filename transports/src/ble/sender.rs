@@ -8,38 +8,41 @@ use crate::ble::limits::{
     WINDOW_FRAGMENTS,
 };
 
-/// A piece of the stream that leaves now.
+/// A numbered stream segment that is ready to transmit.
 pub(super) struct Piece {
     pub(super) number: u64,
     pub(super) bytes: Vec<u8>,
 }
 
-/// What is still to be sent, and what was sent and not acknowledged.
+/// Send state: queued data, unacknowledged fragments and congestion control.
 #[derive(Debug)]
 pub(super) struct Sender {
     outbox: VecDeque<u8>,
-    /// The number of the first fragment in `flight`.
+    /// Number of the first fragment in `flight`.
     base: u64,
     flight: VecDeque<InFlightFragment>,
-    /// The first number that the receiver has stated no room for.
+    /// First fragment number beyond the receiver's advertised window.
     limit: u64,
-    /// When a full receiver is asked whether it still is.
+    /// Time at which to probe a receiver whose window is closed.
     ask_at: Option<u64>,
-    /// Fragments that may be under way. Losses halve it: a stack that drops writes is overloaded.
+    /// Congestion window, in fragments. Loss halves it, because a stack that drops writes is
+    /// overloaded.
     allowed: u64,
-    /// Three quarters of what it was at the last loss: up to here it grows quickly again.
+    /// Threshold below which the window regrows quickly: three quarters of its size at the last
+    /// loss.
     known_good: u64,
     arrived_since_growth: u64,
-    /// Transmissions so far, repeated ones included.
+    /// Number of transmissions so far, including retransmissions.
     transmissions: u64,
-    /// The newest transmission that was acknowledged.
+    /// Index of the newest acknowledged transmission.
     newest_arrived: u64,
-    /// Losses of transmissions up to this one have been answered.
+    /// Transmission index at the last window reduction. Losses up to it do not reduce the window
+    /// again.
     answered: u64,
     round_trip: Option<RoundTrip>,
-    /// When something was last acknowledged for the first time.
+    /// Time of the last acknowledgement of new data.
     arrived_ms: u64,
-    /// How often in a row nothing came back in time.
+    /// Number of consecutive retransmission timeouts.
     timeouts: u32,
 }
 
@@ -59,7 +62,7 @@ enum State {
     Arrived,
 }
 
-/// The round trip as RFC 6298 smooths it, in milliseconds.
+/// Round-trip time estimate as in RFC 6298, in milliseconds.
 #[derive(Clone, Copy, Debug)]
 struct RoundTrip {
     smoothed: u64,
@@ -86,17 +89,17 @@ impl Sender {
         }
     }
 
-    /// Takes bytes for sending; the caller has looked at [`Sender::room`].
+    /// Queues bytes for sending. The caller must stay within [`Sender::room`].
     pub(super) fn queue(&mut self, bytes: &[u8]) {
         self.outbox.extend(bytes);
     }
 
-    /// Bytes that may still be queued.
+    /// Returns the free space in the send buffer, in bytes.
     pub(super) fn room(&self) -> usize {
         OUTBOX_BYTES_MAX.saturating_sub(self.outbox.len())
     }
 
-    /// Whether everything queued has arrived.
+    /// Returns whether all queued data has been acknowledged.
     pub(super) fn is_drained(&self) -> bool {
         self.outbox.is_empty() && self.flight.iter().all(|one| one.state == State::Arrived)
     }
@@ -105,8 +108,8 @@ impl Sender {
         self.base + self.flight.len() as u64
     }
 
-    /// The piece to send now, of at most `bytes_max`: a lost one first, else a new one of at most
-    /// `new_bytes_max`.
+    /// Returns the next segment to send: a lost one of at most `bytes_max` bytes, or else a new one
+    /// of at most `new_bytes_max`.
     pub(super) fn transmit(
         &mut self,
         now_ms: u64,
@@ -142,15 +145,14 @@ impl Sender {
 
     fn may_send_new(&self, now_ms: u64) -> bool {
         if self.next() >= self.limit {
-            // One fragment beyond a full receiver's room asks whether it is still full.
+            // The receive window is closed, so send only a single probe fragment when it is due.
             return self.flight.is_empty() && self.ask_at.is_some_and(|at| at <= now_ms);
         }
         let waiting = self.flight.iter().filter(|one| one.state == State::Waiting).count();
         (waiting as u64) < self.allowed && (self.flight.len() as u64) < WINDOW_FRAGMENTS
     }
 
-    /// Takes an acknowledgement. One that is older than the last, or about what was never sent,
-    /// changes nothing.
+    /// Processes an acknowledgement. Ignores one that is stale or covers unsent fragments.
     pub(super) fn on_ack(&mut self, now_ms: u64, ack: Ack) {
         let Ok(done) = usize::try_from(distance(self.base, ack.next)) else {
             return;
@@ -172,14 +174,15 @@ impl Sender {
         self.ask_at = full.then(|| now_ms + self.resend_ms());
     }
 
-    /// The fragment at this place of the flight has arrived.
+    /// Marks the fragment at index `at` of `flight` as acknowledged.
     fn arrive(&mut self, now_ms: u64, at: usize) {
         let Some(flying) = self.flight.get_mut(at).filter(|one| one.state != State::Arrived) else {
             return;
         };
         flying.state = State::Arrived;
         self.newest_arrived = self.newest_arrived.max(flying.transmission);
-        // Of a repeated one nobody knows which transmission was acknowledged.
+        // Take no round-trip sample from a retransmitted fragment, whose acknowledgement is
+        // ambiguous.
         let measured = (!flying.repeated).then(|| now_ms.saturating_sub(flying.sent_ms));
         self.timeouts = 0;
         self.arrived_ms = now_ms;
@@ -189,7 +192,8 @@ impl Sender {
         }
     }
 
-    /// One more has arrived: like slow start and congestion avoidance of RFC 5681, in fragments.
+    /// Grows the congestion window for one acknowledged fragment, like slow start and congestion
+    /// avoidance in RFC 5681.
     fn grow(&mut self) {
         self.arrived_since_growth += 1;
         if self.allowed < self.known_good || self.arrived_since_growth >= self.allowed {
@@ -208,7 +212,7 @@ impl Sender {
         });
     }
 
-    /// Fragments that enough later transmissions have overtaken are lost.
+    /// Marks fragments as lost once a sufficiently later transmission has been acknowledged.
     fn find_overtaken(&mut self) {
         let newest = self.newest_arrived;
         self.lose(|one| one.transmission + OVERTAKEN_MAX <= newest);
@@ -231,7 +235,7 @@ impl Sender {
         newest_lost > 0
     }
 
-    /// Lets what waited too long count as lost.
+    /// Marks fragments whose retransmission timeout has expired as lost.
     pub(super) fn on_time(&mut self, now_ms: u64) {
         let (since_ms, resend_ms) = (self.arrived_ms, self.resend_ms());
         if self.lose(|one| one.sent_ms.max(since_ms) + resend_ms <= now_ms) {
@@ -239,10 +243,11 @@ impl Sender {
         }
     }
 
-    /// When something is sent again, or asked, by itself.
+    /// Returns the time of the next retransmission or window probe.
     pub(super) fn deadline(&self) -> Option<u64> {
         let waiting = self.flight.iter().filter(|one| one.state == State::Waiting);
-        // From when anything arrived, too (RFC 6298, 5.3): what waits in a radio's queue is late.
+        // Each new acknowledgement restarts the timer (RFC 6298, 5.3), so that queueing delay is
+        // not mistaken for loss.
         let resend = waiting.map(|one| one.sent_ms.max(self.arrived_ms) + self.resend_ms()).min();
         let ask = self.ask_at.filter(|_| !self.outbox.is_empty());
         resend.into_iter().chain(ask).min()
@@ -256,7 +261,7 @@ impl Sender {
         (first << self.timeouts).min(RESEND_MAX_MS)
     }
 
-    /// Bytes held, for tests of the bounds.
+    /// Returns the buffered bytes, for tests of the memory limits.
     #[cfg(test)]
     pub(super) fn held_bytes(&self) -> usize {
         self.outbox.len() + self.flight.iter().map(|one| one.bytes.len()).sum::<usize>()

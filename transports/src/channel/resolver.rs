@@ -6,7 +6,7 @@ use snow::resolvers::{CryptoResolver, DefaultResolver};
 use snow::types::{Cipher, Dh, Hash, Random};
 use zeroize::Zeroize;
 
-/// snow's own primitives, with the caller's entropy in place of the operating system's.
+/// Resolver that uses snow's default primitives, with the caller's entropy as the random source.
 pub(super) struct Resolver {
     entropy: [u8; 32],
 }
@@ -37,7 +37,7 @@ impl CryptoResolver for Resolver {
     }
 }
 
-/// 32 bytes of entropy as an endless stream.
+/// Random number generator that expands 32 bytes of entropy with BLAKE3.
 struct EntropyStream {
     reader: blake3::OutputReader,
 }

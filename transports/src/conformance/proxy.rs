@@ -1,6 +1,6 @@
 //! Fault-injecting TCP proxy on loopback. It can cut a connection after a given number of bytes or
 //! inject garbage.
-#![allow(clippy::unwrap_used)] // A part of tests: it panics as they do.
+#![allow(clippy::unwrap_used)] // Test support code, which panics on failure.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,22 +10,22 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 
-/// Where to connect instead of the real address, and what may be done to the path.
+/// A TCP proxy that injects faults into the traffic towards its target.
 #[derive(Clone)]
 pub struct Proxy {
-    /// Where to connect.
+    /// The address to connect to instead of the target's.
     pub address: SocketAddr,
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// Bytes that may still pass towards the target.
+    /// Bytes that may still be forwarded to the target before the cut.
     left: AtomicI64,
     garble: Notify,
 }
 
 impl Proxy {
-    /// Passes connections on to `target`.
+    /// Starts a proxy to `target` on a free loopback port.
     pub async fn new(target: SocketAddr) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -39,12 +39,12 @@ impl Proxy {
         proxy
     }
 
-    /// Severs the path once this many more bytes went towards the target.
+    /// Cuts the connection after forwarding `after_bytes` more bytes to the target.
     pub fn cut(&self, after_bytes: usize) {
         self.shared.left.store(i64::try_from(after_bytes).unwrap(), Ordering::SeqCst);
     }
 
-    /// Puts bytes that nobody sent on the way towards the target.
+    /// Injects 64 bytes of garbage into the stream towards the target.
     pub fn garble(&self) {
         self.shared.garble.notify_one();
     }
@@ -76,6 +76,6 @@ async fn pass(from: TcpStream, target: SocketAddr, shared: Arc<Shared>) {
             }
         }
     }
-    // Both directions end with the sockets.
+    // Stop the reverse direction too, which drops both sockets.
     back.abort();
 }

@@ -7,33 +7,34 @@ use std::io::{Read, Write};
 use std::path::Path;
 use thiserror::Error;
 
-/// Why a file was not written. The path holds what it held before.
+/// Reason why [`write_file`] failed.
 #[derive(Debug, Error)]
 pub enum WriteError {
-    /// The items do not fit.
+    /// An item has an invalid size, or the items do not fit in one file.
     #[error(transparent)]
     Encode(#[from] EncodeError),
-    /// The system refused: no such directory, no permission, disk full.
+    /// An IO error, such as a missing directory, denied permission or a full disk.
     #[error("cannot write the file: {0}")]
     Io(#[from] std::io::Error),
 }
 
-/// Why a file was not read.
+/// Reason why [`read_file`] failed.
 #[derive(Debug, Error)]
 pub enum ReadError {
-    /// The bytes are no file.
+    /// The file is not a readable container.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// The system refused: no such file, no permission.
+    /// An IO error, such as a missing file or denied permission.
     #[error("cannot read the file: {0}")]
     Io(#[from] std::io::Error),
 }
 
-/// Writes a file whole or not at all: into a temporary file beside it, made durable, then renamed
-/// over `path`. Blocks.
+/// Writes a container file atomically: writes and fsyncs a temporary file in the same directory,
+/// then renames it to `path`. Performs blocking IO.
 ///
 /// # Errors
-/// [`WriteError`]; then `path` is what it was before.
+/// Returns [`WriteError`] if encoding or IO fails. `path` is then unchanged, unless only the final
+/// fsync of the directory failed.
 pub fn write_file<'a>(
     path: &Path,
     items: impl IntoIterator<Item = &'a [u8]>,
@@ -47,15 +48,16 @@ pub fn write_file<'a>(
     temporary.write_all(&bytes)?;
     temporary.as_file().sync_all()?;
     temporary.persist(path).map_err(|error| error.error)?;
-    // The new name is durable only when the directory is.
+    // The rename is durable only after the directory is synced.
     File::open(directory)?.sync_all()?;
     Ok(())
 }
 
-/// Reads a file as far as it is intact. Blocks; reads at most [`FILE_BYTES_MAX`] bytes and one.
+/// Reads a container file up to any damage, which [`Contents::ending`] reports. Performs blocking
+/// IO, and reads at most one byte more than [`FILE_BYTES_MAX`].
 ///
 /// # Errors
-/// [`ReadError`].
+/// Returns [`ReadError`] if IO fails, the header is invalid or the file is too long.
 pub fn read_file(path: &Path) -> Result<Contents, ReadError> {
     let mut bytes = Vec::new();
     let limit = u64::try_from(FILE_BYTES_MAX).unwrap_or(u64::MAX).saturating_add(1);

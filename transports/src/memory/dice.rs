@@ -3,7 +3,7 @@
 //! It uses BLAKE3's extendable output, which is identical on every machine and suitable for
 //! deriving keys.
 
-/// A repeatable source of choices.
+/// A deterministic random number generator.
 #[derive(Debug)]
 pub(super) struct SeededRng {
     reader: blake3::OutputReader,
@@ -16,22 +16,22 @@ impl SeededRng {
         SeededRng { reader: hasher.finalize_xof() }
     }
 
-    /// Fresh bytes, as a key or as entropy.
+    /// Returns 32 random bytes, for use as a key or entropy.
     pub(super) fn bytes(&mut self) -> [u8; 32] {
         let mut bytes = [0; 32];
         self.reader.fill(&mut bytes);
         bytes
     }
 
-    /// A number below `bound`; 0 if there is none. The bias is below one in 2^32 for the bounds
-    /// that occur here.
+    /// Returns a random number below `bound`, or 0 if `bound` is 0. The modulo bias is below 2^-32
+    /// for the bounds in use.
     pub(super) fn below(&mut self, bound: u64) -> u64 {
         let mut bytes = [0; 8];
         self.reader.fill(&mut bytes);
         u64::from_le_bytes(bytes).checked_rem(bound).unwrap_or(0)
     }
 
-    /// True `share` times of 1,000.
+    /// Returns true with a probability of `share` in 1,000.
     pub(super) fn per_mille(&mut self, share: u16) -> bool {
         share > 0 && self.below(1_000) < u64::from(share)
     }

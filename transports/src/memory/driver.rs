@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::link::{Endpoint, LinkEvent, LinkId, SendError};
 use crate::memory::{Network, NodeId};
 
-/// A network shared by the endpoints of its nodes.
+/// Runs a [`Network`] on tokio's clock. Clones and endpoints share the same network.
 #[derive(Clone, Debug)]
 pub struct Driver {
     shared: Arc<Shared>,
@@ -25,18 +25,20 @@ struct Shared {
 }
 
 impl Driver {
-    /// Runs `network` from now on: its virtual time zero is this moment.
+    /// Wraps `network`, mapping its virtual time zero to the current instant.
     pub fn new(network: Network) -> Self {
         let (changed, started) = (Notify::new(), Instant::now());
         Driver { shared: Arc::new(Shared { network: Mutex::new(network), changed, started }) }
     }
 
-    /// One node's end of everything. One per node: they would take each other's events.
+    /// Returns the endpoint of a node. Create only one per node, because several would compete for
+    /// its events.
     pub fn endpoint(&self, node: NodeId) -> MemoryEndpoint {
         MemoryEndpoint { driver: self.clone(), node }
     }
 
-    /// Does something with the network at the present moment.
+    /// Calls `action` with the network and the current virtual time, then wakes any waiting
+    /// endpoints.
     pub fn with<T>(&self, action: impl FnOnce(&mut Network, Duration) -> T) -> T {
         let result = action(&mut self.lock(), self.shared.started.elapsed());
         self.shared.changed.notify_waiters();
@@ -47,12 +49,12 @@ impl Driver {
         self.shared.network.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Repeats `attempt` whenever something may have changed, until it has a result.
+    /// Retries `attempt` after every change or timer until it returns a value.
     async fn until<T>(&self, mut attempt: impl FnMut(&mut Network, Duration) -> Option<T>) -> T {
         loop {
             let changed = self.shared.changed.notified();
             tokio::pin!(changed);
-            // From here on no change goes unnoticed.
+            // Register before the attempt, so that no notification is missed.
             changed.as_mut().enable();
             let (result, due) = {
                 let mut network = self.lock();
@@ -73,7 +75,7 @@ impl Driver {
     }
 }
 
-/// One node of a [`Network`] as an [`Endpoint`].
+/// The [`Endpoint`] of one node in a simulated [`Network`].
 #[derive(Debug)]
 pub struct MemoryEndpoint {
     driver: Driver,

@@ -17,15 +17,15 @@ pub(super) struct End {
     pub(super) node: NodeId,
     stage: Stage,
     decoder: Decoder,
-    /// Segments sent so far.
+    /// Number of segments sent so far.
     sent: u64,
-    /// The number of the segment that comes next, and those that came too early. Bounded by the
-    /// sender's window.
+    /// Number of the next expected segment. Later ones wait in `early`, which the sender's window
+    /// bounds.
     expected: u64,
     early: BTreeMap<u64, Vec<u8>>,
-    /// What was sent to this end and not taken by its node yet.
+    /// Messages sent to this end that its node has not read yet.
     pub(super) unread: Unread,
-    /// Bytes that still reach this end before the link is cut.
+    /// Bytes that this end still receives before the link is cut.
     pub(super) cut_after: Option<usize>,
 }
 
@@ -36,7 +36,7 @@ enum Stage {
     Ended,
 }
 
-/// Messages and their bytes.
+/// Count and total size of unread messages.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Unread {
     pub(super) messages: usize,
@@ -55,16 +55,16 @@ impl Unread {
     }
 }
 
-/// What follows from what an end heard.
+/// Result of processing one received frame.
 #[derive(Debug)]
 pub(super) enum ReceiveEvent {
-    /// The next handshake message is to be sent.
+    /// A handshake message to send in reply.
     Answer(Vec<u8>),
-    /// The handshake is through, perhaps with a last message to be sent.
+    /// The handshake has completed, possibly with a final message to send.
     Up { answer: Option<Vec<u8>>, handshake_hash: HandshakeHash },
-    /// The other end said something.
+    /// The peer sent a signal.
     Signal(Signal),
-    /// The other end broke the protocol.
+    /// The peer violated the protocol.
     Broken,
 }
 
@@ -86,7 +86,7 @@ impl End {
         matches!(self.stage, Stage::Ended)
     }
 
-    /// Ends this end; says whether it was up.
+    /// Closes this end and returns whether the link was up.
     pub(super) fn finish(&mut self) -> bool {
         let was_up = matches!(self.stage, Stage::Open(_));
         self.stage = Stage::Ended;
@@ -94,13 +94,13 @@ impl End {
         was_up
     }
 
-    /// The number of the next segment that this end sends.
+    /// Allocates the number of the next outgoing segment.
     pub(super) fn next_number(&mut self) -> u64 {
         self.sent += 1;
         self.sent - 1
     }
 
-    /// Seals a signal, if the channel is open.
+    /// Encrypts a signal. Returns `None` unless the channel is open.
     pub(super) fn seal(&mut self, signal: &[u8]) -> Option<Vec<u8>> {
         match &mut self.stage {
             Stage::Open(channel) => channel.seal(signal).ok(),
@@ -108,7 +108,7 @@ impl End {
         }
     }
 
-    /// Takes a segment as it comes and gives back those whose turn it is.
+    /// Buffers a segment and returns all segments that can be delivered in order.
     pub(super) fn in_order(&mut self, number: u64, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         if self.is_ended() {
             return Vec::new();
@@ -122,7 +122,7 @@ impl End {
         ready
     }
 
-    /// Takes bytes of the stream from the front of `input` until something follows.
+    /// Consumes stream bytes from `input` until a frame is complete, and processes it.
     pub(super) fn hear(&mut self, input: &mut &[u8]) -> Option<ReceiveEvent> {
         if self.is_ended() {
             return None;

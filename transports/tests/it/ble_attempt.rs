@@ -1,4 +1,4 @@
-//! A pending connection attempt yields to a payment.
+//! Tests that a payment preempts a pending Bluetooth connection attempt.
 
 use hundi_transports::ble::advertisement::{Advertisement, decode};
 use hundi_transports::ble::contacts::{Address, Choice};
@@ -21,7 +21,8 @@ fn sighted(address: Address, advertisement: Advertisement) -> Input {
     Input::Sighted { address, sighting: decode(&advertisement.encode()) }
 }
 
-/// A radio that is connecting to `FIRST`, as payee 1 or as a mesh peer.
+/// Returns a radio that is connecting to `FIRST`, which is payee 1 if `pays` and otherwise a mesh
+/// peer.
 fn connecting(pays: bool) -> Radio {
     let mut radio = Radio::new(0, Config::new(b"net"), [1; 32]);
     let _ = radio.handle(0, Input::Powered(true));

@@ -1,4 +1,4 @@
-//! The suite for all links, on Bluetooth's state machines: on quiet air and on bad air.
+//! Runs the link conformance suite on simulated Bluetooth radios, with and without loss.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -13,7 +13,7 @@ use tokio::time::{Duration, Instant, sleep_until};
 
 use crate::ether::{Air, Ether};
 
-/// The ether on tokio's clock.
+/// Runs the Bluetooth simulator on tokio's clock.
 #[derive(Clone)]
 struct Driver {
     ether: Arc<Mutex<Ether>>,
@@ -131,7 +131,8 @@ impl<const BAD: bool> Rig for BleRig<BAD> {
     }
 
     fn backlog_bytes_max() -> usize {
-        // Queued, under way, arrived, decoded, and handed to the driver before it paused the link.
+        // Covers data that is queued, in flight, received, decoded, or delivered before the link
+        // was paused.
         let window = 32 * FRAGMENT_BYTES_MAX;
         OUTBOX_BYTES_MAX + window + 3 * (INBOX_BYTES_MAX + window)
     }

@@ -1,5 +1,5 @@
-//! What a payment costs on the air, counted with the records of the vectors: writes,
-//! notifications, bytes and round trips. The tables of `docs/protocol/ble.md` are what is counted here.
+//! Counts the Bluetooth writes and notifications of a payment built from the test vectors, and
+//! checks them against the table in `docs/protocol/ble.md`.
 
 use data_encoding::HEXLOWER;
 use hundi_transports::ble::hint::Session;
@@ -16,7 +16,7 @@ fn bytes(value: &Value) -> Vec<u8> {
     HEXLOWER.decode(value.as_str().unwrap().as_bytes()).unwrap()
 }
 
-/// An offer as a message: its tag, its records, each behind its length, and the rest.
+/// Returns the offer message `whole` with its record list, `all`, replaced by `records`.
 fn message(records: &[Vec<u8>], whole: &[u8], all: &[Vec<u8>]) -> Vec<u8> {
     let list = |records: &[Vec<u8>]| -> Vec<u8> {
         let count = (records.len() as u16).to_le_bytes().to_vec();
@@ -29,8 +29,7 @@ fn message(records: &[Vec<u8>], whole: &[u8], all: &[Vec<u8>]) -> Vec<u8> {
     [&whole[..1], &list(records), rest].concat()
 }
 
-/// What is sent in the first flight, in the answer's flight, and after it until nobody has
-/// anything to say.
+/// Runs a payment and returns the fragment sizes of its three phases: offer, response and close.
 fn exchange(bytes_max: usize, offer: &[u8], answer: &[u8]) -> [Vec<usize>; 3] {
     let key = LinkKey::from_bytes([7; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -66,9 +65,10 @@ fn the_first_message_takes_the_fewest_writes_that_its_bytes_allow() {
     let whole = bytes(&offer["message"]);
     let all: Vec<Vec<u8>> = offer["records"].as_array().unwrap().iter().map(bytes).collect();
     let kind = |tag: u8| all.iter().filter(move |record| record[0] == tag).cloned();
-    // Of one bank, met before: certificates, enrolment and bulletin are held.
+    // A payee at the same bank who knows the payer already has the certificates, enrolment grant
+    // and bulletin.
     let met: Vec<Vec<u8>> = kind(2).skip(1).chain(kind(3)).collect();
-    // A checkpoint that names the last 64 decided entries, 21 bytes each.
+    // Extend the bank checkpoint to list the last 64 decided log entries, at 21 bytes each.
     let names: Vec<Vec<u8>> = all
         .iter()
         .map(|record| match record[0] {
@@ -76,7 +76,7 @@ fn the_first_message_takes_the_fewest_writes_that_its_bytes_allow() {
             _ => record.clone(),
         })
         .collect();
-    // Tag, choice, length and the item of a receipt.
+    // The response is a tag, a variant byte, a length and the receipt.
     let answer = vec![17; 1 + 1 + 2 + 239];
     let document =
         std::fs::read_to_string(format!("{}/../docs/protocol/ble.md", env!("CARGO_MANIFEST_DIR")))

@@ -1,4 +1,4 @@
-//! One radio against what hostile or unlucky centrals do to it, input by input.
+//! Tests of the radio state machine against hostile centrals and unlucky orders of input.
 
 use hundi_transports::ble::advertisement::{Advertisement, Beacon, decode};
 use hundi_transports::ble::contacts::Address;
@@ -21,7 +21,7 @@ fn connected(number: u64, role: Role) -> Input {
     Input::Connected { connection, address: Address([7; 16]), role, bytes_max: 182, beacon: None }
 }
 
-/// The first fragment of a central that gives this tag, up to the hello.
+/// Returns the input for a central's first fragment, which holds only a hello with this tag.
 fn hello(number: u64, tag: [u8; 2]) -> Input {
     let bytes = vec![0, 0x90, 0x10, tag[0], tag[1]];
     Input::Received { connection: ConnectionId(number), bytes }
@@ -31,7 +31,7 @@ fn is_dropped(outputs: &[Output], number: u64) -> bool {
     outputs.contains(&Output::Disconnect { connection: ConnectionId(number) })
 }
 
-/// Notifications reach every central: a second link under one tag would end the first.
+/// Notifications reach every central, so a second link with the same tag would break the first.
 #[test]
 fn a_central_that_gives_anothers_tag_is_turned_away_without_a_word() {
     let mut radio = radio();
@@ -49,7 +49,7 @@ fn a_central_that_gives_anothers_tag_is_turned_away_without_a_word() {
     assert_eq!(later.iter().filter(said).count(), 0, "{later:?}");
 }
 
-/// Whoever begins anew again and again keeps its place no longer than others.
+/// A central cannot hold a connection slot longer by restarting its link.
 #[test]
 fn beginning_anew_gains_no_time() {
     let mut radio = radio();
@@ -61,7 +61,7 @@ fn beginning_anew_gains_no_time() {
     assert!(is_dropped(&radio.handle(10_000, Input::Time), 1));
 }
 
-/// The payee may connect, as a node of the mesh, to the payer that is connecting to it.
+/// The payee may connect as a mesh peer while the payer is connecting to it.
 #[test]
 fn a_connection_from_the_payee_is_not_the_one_that_was_asked_for() {
     let mut radio = radio();
@@ -80,7 +80,7 @@ fn a_connection_from_the_payee_is_not_the_one_that_was_asked_for() {
     assert_eq!(first.map(|bytes| bytes[2]), Some(0x11), "it pays: {outputs:?}");
 }
 
-/// Also when nothing was on the air for a while in between.
+/// The address must change even if advertising was stopped between the beacon and the session.
 #[test]
 fn a_session_has_another_address_than_the_beacon_before_it() {
     let mut radio = radio();
@@ -94,7 +94,8 @@ fn a_session_has_another_address_than_the_beacon_before_it() {
     assert!(shown.contains(&advertise), "{shown:?}");
 }
 
-/// Its payer may be connecting: who has just shown a session connects to nobody, for a while.
+/// A node with a new payment session briefly makes no connections, because its payer may be
+/// connecting.
 #[test]
 fn a_fresh_session_has_the_radio_to_itself() {
     let mut radio = radio();
@@ -119,7 +120,7 @@ fn a_fresh_session_has_the_radio_to_itself() {
     assert!(connects(&mut other, 200), "and whose session is answered goes on at once");
 }
 
-/// A payer is told in time even if its adapter never comes, or goes while it looks.
+/// A payment times out even if the adapter never appears or is lost during the search.
 #[test]
 fn without_an_adapter_a_payment_is_given_up_in_time() {
     let mut radio = Radio::new(0, Config::new(b"net"), [1; 32]);
@@ -136,8 +137,8 @@ fn without_an_adapter_a_payment_is_given_up_in_time() {
     assert_eq!(radio.handle(30_000, Input::Time), [Output::NoAnswer]);
 }
 
-/// Both ends are told that a link is one of a session before it comes up, and the payer ends it
-/// with the answer.
+/// Both ends emit `Session` before a payment link's `Up`, and the payer closes the link after the
+/// response.
 #[test]
 fn a_link_of_a_session_is_named_and_ends_with_the_answer() {
     let mut ether = Ether::new(5, Air::default());
@@ -170,8 +171,7 @@ fn a_link_of_a_session_is_named_and_ends_with_the_answer() {
     assert_eq!(downs, [(0, there), (1, here)], "{named:?}");
 }
 
-/// A link on which nobody speaks is closed by its central; by the peripheral if the central only
-/// keeps the place.
+/// The central normally closes an idle link. If it does not, the peripheral reclaims the slot.
 #[test]
 fn a_place_that_is_not_used_is_taken_back() {
     let mut ether = Ether::new(5, Air::default());
@@ -194,8 +194,7 @@ fn a_place_that_is_not_used_is_taken_back() {
     );
 }
 
-/// A link that is being closed while nobody takes messages ends in its time, and nothing is called
-/// again and again meanwhile.
+/// A link that is paused while closing still ends on time, without a busy loop.
 #[test]
 fn a_paused_link_that_closes_ends_and_keeps_nobody_busy() {
     let mut ether = Ether::new(5, Air::default());
@@ -208,7 +207,7 @@ fn a_paused_link_that_closes_ends_and_keeps_nobody_busy() {
             break info.link;
         }
     };
-    // From now on nothing is heard, so nobody acknowledges the goodbye.
+    // Drop all further traffic, so that the goodbye is never acknowledged.
     ether.air.lost_per_mille = 1_000;
     ether.handle(1, Input::Close(link));
     ether.handle(1, Input::Pause(link));
@@ -221,8 +220,8 @@ fn a_paused_link_that_closes_ends_and_keeps_nobody_busy() {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
-    /// Whatever the layers above and below do, in any order: the air's clock fails the test when a
-    /// radio wants to be called without end at one time, and every link that came up ends.
+    /// For any sequence of inputs, no radio busy-loops (the simulator asserts this) and every link
+    /// that came up goes down.
     #[test]
     fn whatever_is_done_to_them_radios_rest_and_links_end(
         seed in any::<u64>(),

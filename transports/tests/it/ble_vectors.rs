@@ -1,5 +1,5 @@
-//! The file of `docs/vectors` about Bluetooth against the code. It is written by the example
-//! `ble_vectors` alone; here it is read.
+//! Checks the Bluetooth test vectors in `docs/vectors` against the code. Only the `ble_vectors`
+//! example writes them.
 
 mod build;
 

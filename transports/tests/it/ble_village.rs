@@ -1,4 +1,5 @@
-//! Whole radios that advertise, scan, meet and pay, in virtual time.
+//! End-to-end scenarios in which simulated radios advertise, scan, connect and pay, in virtual
+//! time.
 
 use hundi_transports::ble::advertisement;
 use hundi_transports::ble::hint::{self, Session};
@@ -9,7 +10,7 @@ use proptest::prelude::*;
 
 use crate::ether::{Air, Ether};
 
-/// A station for each of these holdings.
+/// Creates one powered device per element of `held`, which determines its data digest.
 fn village(held: &[u8], air: Air) -> Ether {
     let mut ether = Ether::new(7, air);
     for held in held {
@@ -20,7 +21,7 @@ fn village(held: &[u8], air: Air) -> Ether {
     ether
 }
 
-/// Everything that a station reported up to a time, with the time.
+/// Runs the simulation until `until_ms` and returns the events of device `at`.
 fn history(ether: &mut Ether, at: usize, until_ms: u64) -> Vec<Output> {
     let mut seen = Vec::new();
     loop {
@@ -63,7 +64,7 @@ fn nodes_that_differ_meet_once_and_then_rest() {
     let mut ether = village(&[1, 2], Air::default());
     let seen = history(&mut ether, 0, 30_000);
     assert_eq!((ups(&seen).len(), ether.connections_made), (1, 1));
-    // Nobody spoke for ten seconds: the link was closed in order, and not made again at once.
+    // The link closed gracefully after ten idle seconds, and is not reopened immediately.
     assert!(matches!(downs(&seen)[..], [CloseReason::ClosedHere | CloseReason::ClosedThere]));
     history(&mut ether, 0, 55_000);
     assert_eq!(ether.connections_made, 1);
@@ -166,7 +167,7 @@ fn a_payment_goes_by_the_hint_of_a_request() {
     assert!(!seen.contains(&Output::NoAnswer));
 }
 
-/// A system may not show what a connected device advertises, and any of them may be the payee.
+/// A platform may hide a connected device's advertisements, and any mesh peer may be the payee.
 #[test]
 fn a_payer_finds_the_payee_that_it_has_a_link_of_the_mesh_with() {
     for (payee, payer) in [(0, 1), (1, 0)] {
@@ -194,7 +195,7 @@ fn a_payee_that_is_not_there_is_reported_in_time() {
     assert_eq!(ether.connections_made, 0);
 }
 
-/// A payee that was photographed and a payee behind another key are different things.
+/// An impostor can copy the session UUID from the QR code, but lacks the payee's private key.
 #[test]
 fn who_copies_the_session_without_its_key_learns_nothing() {
     let mut ether = village(&[1, 1], Air::default());
@@ -229,7 +230,7 @@ fn several_centrals_share_one_peripheral() {
     let mut answers = 0;
     for event in seen {
         if let Output::Link(LinkEvent::Message { link, bytes }) = event {
-            // Everybody hears the fragments of everybody's answer.
+            // Every central receives the fragments of all the responses.
             ether.send(0, link, &bytes).unwrap();
             answers += 1;
         }
@@ -301,7 +302,7 @@ fn a_crowd_of_hostile_centrals_takes_the_places_and_no_more() {
     }
     for central in 1..101 {
         let connection = ether.connect(central, 0);
-        // They say nothing that anybody understands.
+        // Each central sends an incomplete hello.
         ether.inject(0, connection, &[0x00, 0x90, 0x10]);
     }
     ether.advance(100);
@@ -312,8 +313,8 @@ fn a_crowd_of_hostile_centrals_takes_the_places_and_no_more() {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
-    /// Wherever a payment is cut, payer and payee end with one offer and one answer once they are
-    /// in reach again; every offer that arrived is the same.
+    /// Wherever a payment is interrupted, it completes once the devices are back in range, and
+    /// every retry carries the same offer.
     #[test]
     fn a_payment_that_is_cut_anywhere_resumes(
         seed in any::<u64>(),
@@ -345,7 +346,7 @@ proptest! {
                 if let Output::First { link, bytes } = event {
                     prop_assert_eq!(&bytes, &offer);
                     offers += 1;
-                    // The link may be gone already.
+                    // The link may have closed already.
                     let _ = ether.send(0, link, &[17; 243]);
                 }
             }

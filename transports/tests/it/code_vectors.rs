@@ -1,5 +1,5 @@
-//! The file of `docs/vectors` about codes and sockets against the code. It is written by the example `code_vectors`
-//! alone; here it is read.
+//! Checks the QR code and socket test vectors in `docs/vectors` against the code. Only the
+//! `code_vectors` example writes them.
 
 mod build;
 

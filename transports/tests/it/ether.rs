@@ -1,8 +1,9 @@
-//! A village of radios in virtual time, for tests: what a driver and the air would do.
+//! Simulator of Bluetooth devices in virtual time, which plays the part of their drivers and the
+//! radio medium.
 //!
-//! It is as unkind as real stacks are: values are lost silently, a notification goes to every
-//! central that is connected, a peripheral is seen by nobody once somebody has connected to it, and
-//! nobody sees what one that it is connected with advertises.
+//! It reproduces the quirks of real stacks: values are lost silently, notifications reach every
+//! connected central, a connection stops a peripheral's advertising, and connected devices do not
+//! see each other's advertisements.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,12 +13,12 @@ use hundi_transports::ble::info::{self, Info};
 use hundi_transports::ble::radio::{Config, ConnectionId, Input, Output, Radio, Role};
 use hundi_transports::link::{LinkEvent, LinkId, SendError};
 
-/// How the air is.
+/// Value size, latency and loss parameters of the simulated medium.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Air {
     pub(crate) bytes_max: usize,
     pub(crate) latency_ms: u64,
-    /// Above 0, fragments overtake each other.
+    /// Maximum random extra latency. Any value above 0 reorders fragments.
     pub(crate) jitter_ms: u64,
     pub(crate) lost_per_mille: u64,
 }
@@ -40,7 +41,7 @@ enum ScheduledEvent {
 struct Pair {
     central: usize,
     peripheral: usize,
-    /// Bytes that still reach the peripheral before the connection is cut.
+    /// Bytes that the peripheral still receives before the connection is cut.
     cut_after: Option<usize>,
 }
 
@@ -56,12 +57,12 @@ struct Station {
     paused: Vec<LinkId>,
 }
 
-/// Radios, the air between them, and what happens later.
+/// The simulated devices, their connections and the event queue.
 #[derive(Debug)]
 pub(crate) struct Ether {
     pub(crate) now_ms: u64,
     pub(crate) air: Air,
-    /// Connections made, writes, notifications so far.
+    /// Number of connections made so far.
     pub(crate) connections_made: usize,
     pub(crate) writes: usize,
     pub(crate) notifications: usize,
@@ -73,7 +74,7 @@ pub(crate) struct Ether {
     made: u64,
 }
 
-/// Bytes of untaken messages from which on a driver takes no more.
+/// Unread message bytes above which the simulated driver pauses a link.
 const UNTAKEN_BYTES_MAX: usize = 65_536;
 
 impl Ether {
@@ -115,7 +116,7 @@ impl Ether {
         &self.stations[at].radio
     }
 
-    /// What a station has on the air.
+    /// Returns a device's current advertising data.
     pub(crate) fn advertised(&self, at: usize) -> Option<&[u8]> {
         self.stations[at].advertises.as_deref()
     }
@@ -145,7 +146,7 @@ impl Ether {
         self.planned += 1;
     }
 
-    /// Moves a station; connections between places are cut.
+    /// Moves a device, and cuts its connections to devices in other places.
     pub(crate) fn set_place(&mut self, at: usize, place: u32) {
         self.stations[at].place = place;
         let apart =
@@ -155,7 +156,7 @@ impl Ether {
         apart.into_iter().for_each(|connection| self.disconnect(connection));
     }
 
-    /// Connects two stations without anybody having advertised.
+    /// Connects two devices directly, without discovery.
     pub(crate) fn connect(&mut self, from: usize, to: usize) -> ConnectionId {
         let connection = ConnectionId(self.made);
         self.made += 1;
@@ -169,7 +170,7 @@ impl Ether {
             Address(address)
         };
         let [central, peripheral] = [from, to].map(|at| address(&self.stations[at]));
-        // As a central sees it after reading INFO.
+        // Give the central the beacon that it would read from INFO.
         let beacon = self.stations[to].radio.beacon();
         let info = Info { psm: None, unit_bytes_max: 0, beacon }.encode();
         let beacon = info::decode(&info).unwrap().beacon;
@@ -204,7 +205,7 @@ impl Ether {
         }
     }
 
-    /// Lets a station hear a value that nobody sent.
+    /// Delivers a forged value to a device.
     pub(crate) fn inject(&mut self, at: usize, connection: ConnectionId, bytes: &[u8]) {
         self.handle(at, Input::Received { connection, bytes: bytes.to_vec() });
     }
@@ -293,7 +294,7 @@ impl Ether {
         }
     }
 
-    /// The next event of a station.
+    /// Takes a device's next event, and resumes its paused links once the backlog is small enough.
     pub(crate) fn next_event(&mut self, at: usize) -> Option<Output> {
         let station = &mut self.stations[at];
         let event = station.events.pop_front()?;
@@ -316,7 +317,7 @@ impl Ether {
         bytes: Vec<u8>,
     ) {
         assert!(bytes.len() <= self.air.bytes_max);
-        // The system has taken it, whatever becomes of it.
+        // Report `Sent` even if the value is then lost.
         self.plan(1, ScheduledEvent::Tell { to: from, input: Input::Sent { connection } });
         if self.below(1_000) < self.air.lost_per_mille {
             return;
@@ -327,13 +328,13 @@ impl Ether {
         }
     }
 
-    /// When something happens next by itself.
+    /// Returns the time of the next scheduled event or radio deadline.
     pub(crate) fn due(&self) -> Option<u64> {
         let radios = self.stations.iter().filter_map(|station| station.radio.deadline());
         radios.chain(self.agenda.first_key_value().map(|(key, _)| key.0)).min()
     }
 
-    /// Lets everything happen that is due by `now_ms`.
+    /// Processes all events and deadlines up to `now_ms`.
     pub(crate) fn advance(&mut self, now_ms: u64) {
         let mut still = 0;
         while let Some(due) = self.due().filter(|due| *due <= now_ms) {

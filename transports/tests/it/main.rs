@@ -1,4 +1,4 @@
-//! Public-interface tests of links that need no network.
+//! Integration tests of the transports that need no real network.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod ble_attempt;

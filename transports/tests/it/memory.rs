@@ -1,4 +1,4 @@
-//! What only the memory network promises: virtual time, luck from a seed, places.
+//! Tests specific to the simulated network: virtual time, seeded faults and node locations.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ fn two_nodes(seed: u64, conditions: Conditions) -> (Network, NodeId, NodeId, Lin
     (network, one, two, link)
 }
 
-/// All events of a node up to a time, with the times at which they happened.
+/// Runs the network up to `until` and returns a node's events with their times.
 fn history(network: &mut Network, node: NodeId, until: Duration) -> Vec<(Duration, LinkEvent)> {
     let mut seen = Vec::new();
     let mut now = Duration::ZERO;

@@ -1,4 +1,4 @@
-//! The suite for all links, on memory: on a quiet radio and on a bad one.
+//! Runs the link conformance suite on the simulated network, with and without loss.
 
 use std::collections::HashMap;
 use std::time::Duration;

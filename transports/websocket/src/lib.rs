@@ -16,20 +16,21 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
-/// Bytes of the longest message of a socket.
+/// Maximum size of a WebSocket message, in bytes.
 pub const SOCKET_BYTES_MAX: usize = FRAME_BYTES_MAX;
-/// Messages that wait for one link's socket.
+/// Capacity of each link's send queue, in messages.
 const WINDOW_MAX: usize = 16;
-/// Events that wait for the driver. When it does not take them, links stop reading.
+/// Capacity of the event queue. Links stop reading while it is full.
 const EVENTS_MAX: usize = 256;
-/// How often an end says that it is there, when it has nothing else to say: less than a minute, after which proxies cut.
+/// Idle time after which a keep-alive is sent. Below one minute, after which proxies drop idle
+/// connections.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(25);
-/// An end that says nothing for so long has gone.
+/// Receive timeout: a link that receives nothing for this long is closed.
 pub const SILENT: Duration = Duration::from_secs(80);
-/// How long a handshake may take, and what waits when a link is closed.
+/// Timeout for the handshake, and for flushing a closing link.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// What waits for a link's socket, and whether the link is to close.
+/// A link's send queue and close request.
 #[derive(Debug)]
 struct Window {
     messages: mpsc::Sender<Vec<u8>>,
@@ -41,20 +42,21 @@ struct Shared {
     tag: Vec<u8>,
     events: mpsc::Sender<LinkEvent>,
     next: AtomicU64,
-    /// Never held across an await.
+    /// The open links. The lock is never held across an await.
     links: RwLock<HashMap<LinkId, Window>>,
     count: watch::Sender<usize>,
 }
 
-/// Carries links. Cheap to clone.
+/// Handle for running links on sockets and sending messages on them. Cloning is cheap.
 #[derive(Clone, Debug)]
 pub struct Handle(Arc<Shared>);
 
-/// The receiver of events. Not reading it is back-pressure: links stop reading, too.
+/// Receiver of link events. Unread events apply back-pressure: links stop reading.
 #[derive(Debug)]
 pub struct Events(mpsc::Receiver<LinkEvent>);
 
-/// Links of the network with that tag.
+/// Creates a transport for the network with this tag. It has no links until sockets are passed to
+/// the handle.
 pub fn start(tag: &[u8]) -> (Handle, Events) {
     let (events, inbox) = mpsc::channel(EVENTS_MAX);
     let links = RwLock::default();
@@ -64,8 +66,10 @@ pub fn start(tag: &[u8]) -> (Handle, Events) {
 }
 
 impl Handle {
-    /// Carries one link on an open socket until it ends. Exactly one end is the `initiator`. The socket gives and takes
-    /// whole binary messages; it ends when it is closed, breaks, or brings anything else.
+    /// Runs one link on an open socket until it closes. Exactly one end must be the `initiator`.
+    ///
+    /// The socket must send and receive whole binary messages. Its stream must end on a close, an
+    /// error or any other kind of message.
     pub async fn carry<S>(&self, socket: S, initiator: bool)
     where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
@@ -73,8 +77,8 @@ impl Handle {
         run::carry(&self.0, socket, initiator, drop).await;
     }
 
-    /// Like [`Handle::carry`] for the initiator. `on_up` receives the link's ID before its first
-    /// event is reported.
+    /// Runs a link as the initiator, like [`Handle::carry`]. `on_up` receives the link's id before
+    /// its first event is reported.
     pub async fn initiate<S>(&self, socket: S, on_up: impl FnOnce(LinkId))
     where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
@@ -82,20 +86,21 @@ impl Handle {
         run::carry(&self.0, socket, true, on_up).await;
     }
 
-    /// Sends a message; waits while the link's window is full.
+    /// Queues a message on a link, waiting while its send queue is full.
     ///
     /// # Errors
-    /// `NoLink`, `TooLong`, `Empty`.
+    /// Returns `NoLink` if the link is not up, and `TooLong` or `Empty` for an invalid message
+    /// size.
     pub async fn send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
         let window = self.0.window(link).ok_or(SendError::NoLink)?;
         window.send(bytes).await.map_err(|_| SendError::NoLink)
     }
 
-    /// Sends a message, or says at once why not.
+    /// Queues a message on a link without waiting.
     ///
     /// # Errors
-    /// `NoLink`, `TooLong`, `Empty`, `Full`.
+    /// Returns `Full` if the send queue is full, and otherwise fails like [`Handle::send`].
     pub fn try_send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
         let window = self.0.window(link).ok_or(SendError::NoLink)?;
@@ -105,7 +110,7 @@ impl Handle {
         })
     }
 
-    /// Closes a link when what waits has gone out. An unknown one is no error.
+    /// Closes a link after sending its queued messages. Unknown links are ignored.
     pub fn close(&self, link: LinkId) {
         let links = self.0.links.read().unwrap_or_else(PoisonError::into_inner);
         if let Some(window) = links.get(&link) {
@@ -113,7 +118,7 @@ impl Handle {
         }
     }
 
-    /// Closes all links, and returns when they have ended.
+    /// Closes all links and waits up to ten seconds for them to end.
     pub async fn stop(&self) {
         let open: Vec<LinkId> = {
             let links = self.0.links.read().unwrap_or_else(PoisonError::into_inner);
@@ -121,7 +126,7 @@ impl Handle {
         };
         open.into_iter().for_each(|link| self.close(link));
         let mut count = self.0.count.subscribe();
-        // This end holds the sender: it is there.
+        // The wait cannot fail except by timing out, because this handle owns the sender.
         drop(tokio::time::timeout(PATIENCE, count.wait_for(|count| *count == 0)).await);
     }
 }
@@ -132,7 +137,7 @@ impl Shared {
         links.get(&link).map(|window| window.messages.clone())
     }
 
-    /// Makes room for a link: its name, what is sent on it, and whether it is to close.
+    /// Registers a new link. Returns its id and the receivers of its send queue and close request.
     fn begin(&self) -> (LinkId, mpsc::Receiver<Vec<u8>>, watch::Receiver<bool>) {
         let link = LinkId(self.next.fetch_add(1, Ordering::Relaxed));
         let (messages, inbox) = mpsc::channel(WINDOW_MAX);
@@ -151,12 +156,12 @@ impl Shared {
 }
 
 impl Events {
-    /// The next event.
+    /// Waits for the next event. Returns `None` once all handles have been dropped.
     pub async fn next(&mut self) -> Option<LinkEvent> {
         self.0.recv().await
     }
 
-    /// The next event if it is there already.
+    /// Returns the next event if one is queued, without waiting.
     pub fn try_next(&mut self) -> Option<LinkEvent> {
         self.0.try_recv().ok()
     }

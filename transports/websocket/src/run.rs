@@ -22,13 +22,13 @@ pub(crate) async fn carry<S>(
 {
     let (mut sink, mut stream) = socket.split();
     let opening = open(shared, &mut sink, &mut stream, initiator);
-    // Whoever does not come up has never been a link.
+    // A failed handshake produces no events.
     let Ok(Some((end, handshake_hash))) = timeout(PATIENCE, opening).await else { return };
     let (link, messages, closing) = shared.begin();
     on_up(link);
     let message_bytes_max = MESSAGE_BYTES_MAX;
     let info = LinkInfo { link, handshake_hash, initiator, message_bytes_max };
-    // The driver has gone, and with it whoever would read.
+    // Sending fails only if the event receiver was dropped.
     if shared.events.send(LinkEvent::Up(info)).await.is_ok() {
         let end = Mutex::new(end);
         let reason = tokio::select! {
@@ -37,16 +37,16 @@ pub(crate) async fn carry<S>(
             reason = write(&end, &mut sink, messages, closing) => reason,
         };
         shared.end(link);
-        // Likewise.
+        // Ignore a dropped event receiver.
         drop(shared.events.send(LinkEvent::Down { link, reason }).await);
     } else {
         shared.end(link);
     }
-    // It ends with this, whatever the other end does.
+    // Do not wait indefinitely for the peer to confirm the close.
     drop(timeout(PATIENCE, sink.close()).await);
 }
 
-/// Exchanges the frames of a handshake.
+/// Performs the handshake. Returns `None` if it fails.
 async fn open<S>(
     shared: &Shared,
     sink: &mut SplitSink<S, Vec<u8>>,
@@ -117,7 +117,7 @@ where
     S: Sink<Vec<u8>> + Unpin,
 {
     let mut told = closing.clone();
-    // What waits goes out first, but not for ever.
+    // Limit the time that a closing link spends flushing its queue.
     let patience = async move {
         let is_told = told.wait_for(|told| *told).await.is_ok();
         if is_told {
@@ -157,7 +157,7 @@ where
                 sink.feed(frame).await.is_err()
             };
             if failed {
-                // The reader knows why, and has what came before.
+                // Let the reader deliver the remaining messages and report the close reason.
                 return pending().await;
             }
         }
@@ -168,14 +168,15 @@ where
     }
 }
 
-/// Sends a frame. Returns why the link is over, if it is.
+/// Sends a frame. Returns `Exhausted` if there is none to send, and never completes if the socket
+/// fails.
 async fn say<S>(sink: &mut SplitSink<S, Vec<u8>>, frame: Option<Vec<u8>>) -> Option<CloseReason>
 where
     S: Sink<Vec<u8>> + Unpin,
 {
     let Some(frame) = frame else { return Some(CloseReason::Exhausted) };
     if sink.send(frame).await.is_err() {
-        // The reader knows why, and has what came before.
+        // Let the reader deliver the remaining messages and report the close reason.
         return pending().await;
     }
     None

@@ -1,4 +1,4 @@
-//! Generators of well-formed records that reach every variant and every bound.
+//! Proptest strategies for well-formed records, covering every variant and size limit.
 
 use super::world::{self, signing};
 use hundi_ledger::body::{GrantRequest, Payment, Place, Plaintext, Refund};
@@ -23,7 +23,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use std::collections::BTreeMap;
 
-/// A record before it is signed.
+/// An unsigned record of any kind.
 #[derive(Clone, Debug)]
 pub(crate) enum Draft {
     Certificate(Certificate),
@@ -37,7 +37,7 @@ pub(crate) enum Draft {
 }
 
 impl Draft {
-    /// The item, signed by some key.
+    /// Signs the draft with the payer's test key, whatever the record kind.
     pub(crate) fn sign(self) -> Item {
         let network = world::network().id();
         let key = signing("payer");
@@ -69,7 +69,7 @@ impl Draft {
         }
     }
 
-    /// What of the record's variety this draft shows.
+    /// Returns coverage labels for the variants and size limits that this draft exercises.
     pub(crate) fn features(&self) -> Vec<String> {
         let some = |what: &str, is: bool| format!("{what} {}", if is { "some" } else { "none" });
         let full = |what: &str, length: usize, max: usize| {
@@ -146,7 +146,7 @@ fn amount() -> impl Strategy<Value = Amount> {
         .prop_map(world::amount)
 }
 
-/// Text of up to `MAX` bytes of any printable character.
+/// Generates valid text of at most `MAX` bytes.
 fn text<const MAX: usize>() -> impl Strategy<Value = Text<MAX>> {
     prop::collection::vec(any::<char>(), 0..MAX + 2).prop_map(|chars| {
         let mut text = String::new();
@@ -159,7 +159,7 @@ fn text<const MAX: usize>() -> impl Strategy<Value = Text<MAX>> {
     })
 }
 
-/// 0, some, or as many as fit.
+/// Generates a list length up to `max`, biased towards 0 and `max`.
 fn count(max: usize) -> impl Strategy<Value = usize> {
     prop_oneof![Just(0), 0..=max, Just(max)]
 }
@@ -374,11 +374,12 @@ fn entry() -> impl Strategy<Value = (Header, Vec<u8>)> {
     })
 }
 
-/// Two headers that contradict each other: at one number, or apart with the serial going back.
+/// Generates two contradicting headers: either both have the same sequence number, or the second
+/// follows the first without continuing its chain.
 fn proof() -> impl Strategy<Value = (Header, Header)> {
     (header(), header(), any::<bool>()).prop_map(|(a, mut b, apart)| {
         if apart && a.kind.class() == Class::Money && a.sequence() < u32::MAX {
-            // Same serial, and a total that went back to nothing.
+            // The next header has the same serial, a zero spending total and a wrong previous hash.
             b.kind = Kind::GRANT_REQUEST;
             (b.amount, b.spent_total) = (Amount::ZERO, Amount::ZERO);
             b.position = world::position(a.sequence() + 1, Hash([0x77; 32]));
@@ -447,7 +448,7 @@ pub(crate) fn plaintext() -> impl Strategy<Value = Plaintext> {
     prop_oneof![payment.boxed(), refund.boxed(), request.boxed()]
 }
 
-/// The kind of entry that carries this plaintext.
+/// Returns the entry kind whose body has this plaintext type.
 pub(crate) fn kind_of(plaintext: &Plaintext) -> Kind {
     match plaintext {
         Plaintext::Payment(_) => Kind::PAYMENT,
@@ -456,7 +457,7 @@ pub(crate) fn kind_of(plaintext: &Plaintext) -> Kind {
     }
 }
 
-/// Any record.
+/// Generates an unsigned record of any kind.
 pub(crate) fn item() -> impl Strategy<Value = Draft> {
     prop_oneof![
         certificate().prop_map(Draft::Certificate).boxed(),

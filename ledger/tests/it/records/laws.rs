@@ -1,4 +1,4 @@
-//! Laws over generated records.
+//! Property tests of record encoding and decoding.
 
 use super::generate::{self, Draft};
 use super::world;
@@ -22,7 +22,7 @@ proptest! {
         let decoded = Item::decode(&network, &bytes);
         prop_assert_eq!(decoded.as_ref(), Ok(&item));
         prop_assert_eq!(decoded.unwrap().id(), item.id());
-        // What signed it verifies wherever its bytes are all that is known.
+        // An entry carries its author's key, so it verifies without any other record.
         if let Item::Entry(entry) = item {
             prop_assert!(entry.verify().is_ok());
         }
@@ -78,7 +78,7 @@ proptest! {
     }
 }
 
-/// What the generators must reach.
+/// Coverage labels that the record generators must produce at least once.
 const FEATURES: &[&str] = &[
     "roles 1",
     "roles 2",

@@ -1,4 +1,4 @@
-//! Builds every file of `docs/vectors`: here those about records that are valid.
+//! Builds all test vector files in `docs/vectors`. The vectors for valid records are defined here.
 
 use super::clearing;
 use super::crafted;
@@ -16,7 +16,7 @@ use hundi_ledger::record::network::Network;
 use hundi_ledger::seal;
 use serde_json::{Value, json};
 
-/// Every file by name.
+/// Returns the name and JSON content of every test vector file.
 pub(crate) fn files() -> Vec<(&'static str, Value)> {
     let network = world::network();
     let mut files = vec![
@@ -70,7 +70,7 @@ fn record(name: &str, item: &Item) -> Value {
     })
 }
 
-/// Every item that a node of the vectors' network holds, with its name.
+/// Returns the named sample items of every record kind, signed for `network`.
 pub(crate) fn items(network: &NetworkId) -> Vec<(&'static str, Item)> {
     let mut items = Vec::new();
     for (name, record) in world::certificates(network) {
@@ -97,7 +97,7 @@ pub(crate) fn items(network: &NetworkId) -> Vec<(&'static str, Item)> {
     items
 }
 
-/// The payee's receipts for the payment with a memo of 16 bytes, one per verdict.
+/// Returns one receipt per payee verdict for the sample payment with a 16-byte memo.
 pub(crate) fn receipts(network: &NetworkId) -> Vec<Item> {
     let entry = &world::entries(network)[1].entry;
     let key = world::bank_content_key(network, entry.header());

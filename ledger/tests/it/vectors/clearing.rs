@@ -1,4 +1,5 @@
-//! `clearing.json`: what one bank tells another about the payments for which it owes it.
+//! Builds `clearing.json`: test vectors for clearings, the signed lists of payments that one bank
+//! owes another.
 
 use super::json::hex;
 use super::world;
@@ -54,7 +55,7 @@ pub(crate) fn build(network: &NetworkId) -> Value {
         ("a payment of nothing", clearing(vec![cleared(1, 0)])),
     ];
     let refused = broken.map(|(name, record)| {
-        // The signature is looked at last.
+        // A zero signature is enough, because decoding fails before the signature is checked.
         json!({ "name": name, "bytes": hex([codec::encode(&record), vec![0; 64]].concat()) })
     });
     json!({ "fields": fields, "id": hex(signed.id().0), "bytes": hex(signed.encode()), "refused": refused })

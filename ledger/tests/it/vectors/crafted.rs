@@ -1,5 +1,5 @@
-//! Signatures and keys on which verifiers are known to disagree, made with nothing but curve
-//! arithmetic, and what ZIP 215 says about each.
+//! Edge-case signatures and keys on which Ed25519 verifiers are known to disagree. Each is built
+//! from raw curve arithmetic and labelled with its validity under ZIP 215.
 
 use curve25519_dalek::constants::EIGHT_TORSION;
 use curve25519_dalek::edwards::{CompressedEdwardsY, EdwardsPoint};
@@ -8,13 +8,13 @@ use hundi_ledger::id::{Hash, PublicKey, SealingKey, Signature};
 use hundi_ledger::sign::SecretKey;
 use sha2::{Digest, Sha512};
 
-/// One crafted signature.
+/// A crafted signature test case.
 pub(crate) struct Row {
     pub(crate) name: String,
     pub(crate) key: PublicKey,
     pub(crate) message: Hash,
     pub(crate) signature: Signature,
-    /// What ZIP 215 says.
+    /// Whether ZIP 215 accepts the signature.
     pub(crate) valid: bool,
 }
 
@@ -24,7 +24,7 @@ fn scalar(parts: &[&[u8]]) -> Scalar {
     Scalar::from_bytes_mod_order_wide(&hasher.finalize().into())
 }
 
-/// The secret scalar of a seed, by RFC 8032.
+/// Derives the Ed25519 secret scalar from a seed, as in RFC 8032.
 fn secret_scalar(seed: &[u8; 32]) -> Scalar {
     let hash: [u8; 64] = Sha512::digest(seed).into();
     let mut low: [u8; 32] = hash[..32].try_into().unwrap();
@@ -40,13 +40,13 @@ fn join(r: &[u8; 32], s: &Scalar) -> Signature {
     Signature(bytes)
 }
 
-/// The signature with this `R` as spelled, s = r + H(R, A, M) a.
+/// Builds a signature with `spelled` as the exact encoding of R, and s = r + H(R, A, M) a.
 fn with_r(spelled: [u8; 32], r: Scalar, key: &PublicKey, a: Scalar, message: &Hash) -> Signature {
     let k = scalar(&[&spelled, &key.0, &message.0]);
     join(&spelled, &(r + k * a))
 }
 
-/// Encodings that decompress although the field element or the sign is not canonical.
+/// Returns point encodings that decompress despite a non-canonical field element or sign bit.
 pub(crate) fn non_canonical_points() -> Vec<[u8; 32]> {
     let mut found = Vec::new();
     for low in 0xed..=0xff {
@@ -65,8 +65,8 @@ pub(crate) fn non_canonical_points() -> Vec<[u8; 32]> {
     found
 }
 
-/// A signature of `message` by the key of `seed`, the torsion point of that number added to its R.
-#[allow(dead_code)] // The example builds files only.
+/// Signs `message` with the key from `seed`, adding `EIGHT_TORSION[torsion]` to R.
+#[allow(dead_code)] // Unused in the `vectors` example.
 pub(crate) fn with_torsion(seed: &[u8; 32], message: &Hash, torsion: usize) -> Signature {
     let (key, a) = (SecretKey::from_seed(seed).public(), secret_scalar(seed));
     let r = scalar(&[b"nonce", &message.0]);
@@ -74,7 +74,7 @@ pub(crate) fn with_torsion(seed: &[u8; 32], message: &Hash, torsion: usize) -> S
     with_r(spelled, r, &key, a, message)
 }
 
-/// All rows.
+/// Returns all crafted signature test cases.
 pub(crate) fn rows() -> Vec<Row> {
     let seed = [0x51; 32];
     let honest = SecretKey::from_seed(&seed);
@@ -100,7 +100,8 @@ pub(crate) fn rows() -> Vec<Row> {
         push(format!("R is torsion point {at}"), key, signature, true);
     }
     for spelled in non_canonical_points() {
-        // All of these are of small order, or have no known discrete logarithm.
+        // The signature is valid only for small-order points; the others have no known discrete
+        // logarithm.
         let point = CompressedEdwardsY(spelled).decompress().unwrap();
         let small = point.is_small_order();
         let signature = with_r(spelled, Scalar::ZERO, &key, a, &message);
@@ -146,7 +147,7 @@ pub(crate) fn rows() -> Vec<Row> {
     rows
 }
 
-/// The lowest y that is on no point of the curve.
+/// Returns the encoding of the lowest y coordinate that is not on the curve.
 pub(crate) fn no_point() -> [u8; 32] {
     let mut bytes = [0; 32];
     (2..=255u8)
@@ -158,7 +159,7 @@ pub(crate) fn no_point() -> [u8; 32] {
         .unwrap()
 }
 
-/// Keys with what enrolment says of them.
+/// Returns named public keys, each with the expected result of the enrolment key check.
 pub(crate) fn keys() -> Vec<(String, PublicKey, &'static str)> {
     let mut keys = vec![("honest".to_owned(), SecretKey::from_seed(&[0x51; 32]).public(), "ok")];
     let a = secret_scalar(&[0x51; 32]);
@@ -178,7 +179,7 @@ pub(crate) fn keys() -> Vec<(String, PublicKey, &'static str)> {
     keys
 }
 
-/// X25519 public keys with which every agreement is zero.
+/// Returns the small-order X25519 public keys, for which every shared secret is zero.
 pub(crate) fn small_order_sealing_keys() -> Vec<(&'static str, SealingKey)> {
     let one = |byte: u8| {
         let mut key = [0; 32];

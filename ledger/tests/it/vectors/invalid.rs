@@ -1,5 +1,5 @@
-//! What must be refused, and why. Wherever possible the bytes are signed by whoever would be
-//! entitled to sign them, so that the one named defect is all that is wrong with them.
+//! Builds `invalid.json`: inputs that must be rejected, each with its expected error. Where
+//! possible an input is correctly signed, so that it has exactly one defect.
 
 use super::json::hex;
 use super::world::{self, amount, author, draft, finish, position, sealing, signing};
@@ -19,15 +19,15 @@ use hundi_ledger::seal;
 use hundi_ledger::sign::SecretKey;
 use serde_json::{Value, json};
 
-/// A list of refused inputs under construction.
+/// Collects the rows of `invalid.json`.
 struct Refused {
     network: NetworkId,
     rows: Vec<Value>,
 }
 
 impl Refused {
-    /// `error` is one of length, canonical, version, tag, rule (while decoding) and bank,
-    /// certificate, role, time, signature (while verifying).
+    /// Adds a row. `error` is a decoding error (`length`, `canonical`, `version`, `tag`, `rule`) or
+    /// a verification error (`bank`, `certificate`, `role`, `time`, `signature`).
     fn row(&mut self, input: &str, name: &str, error: &str, bytes: &[u8]) {
         let step = match error {
             "length" | "canonical" | "version" | "tag" | "rule" => "decode",
@@ -42,7 +42,7 @@ impl Refused {
         self.row("item", name, error, bytes);
     }
 
-    /// A record whose bytes before the signature are `covered`, signed all the same.
+    /// Adds a row for the invalid record bytes `covered`, correctly signed with `key`.
     fn signed<T: Record>(&mut self, name: &str, error: &str, covered: &[u8], key: &SecretKey) {
         let signature = key.sign(&hash_in(T::CONTEXT, &self.network, &[covered]));
         let bytes = [&[tag_of(T::CONTEXT)], covered, &signature.0].concat();
@@ -103,7 +103,7 @@ fn patched(bytes: &[u8], at: usize, with: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Everything that is refused.
+/// Returns the content of `invalid.json`.
 pub(crate) fn build(network: &Network) -> Value {
     let mut refused = Refused { network: network.id(), rows: Vec::new() };
     networks(&mut refused);
@@ -163,7 +163,8 @@ fn frames(refused: &mut Refused) {
         refused.item(&format!("{kind}: version 0"), "version", &patched(&bytes, 1, &[0]));
         refused.item(&format!("{kind}: version 2"), "version", &patched(&bytes, 1, &[2]));
         if bytes[0] == 7 {
-            // What follows the signature is the body, so a cut or added byte changes that.
+            // An entry's body has no length prefix, so an appended byte changes the body and breaks
+            // the signature.
             refused.item("entry: cut in the signature", "canonical", &bytes[..154]);
             let longer = [&bytes[..], &[0]].concat();
             refused.item("entry: followed by a byte", "signature", &longer);
@@ -278,7 +279,8 @@ fn checkpoints(refused: &mut Refused) {
     let frontier = Some(Frontier { sequence: 3, hash: Hash([0; 32]) });
     let plain = Checkpoint { frontier, live: List::default(), ..good };
     let bytes = encode(&plain);
-    // 102 bytes to the live list, 2 each for the lengths; the last byte of the first name.
+    // Corrupt the first name's outcome byte. Names start after 102 bytes and two 2-byte list
+    // lengths.
     let outcome = patched(&bytes, 106 + 20, &[3]);
     refused.signed::<Checkpoint>("unknown outcome", "canonical", &outcome, &key);
     let flag = patched(&bytes, 65, &[2]);
@@ -381,8 +383,8 @@ fn plaintexts(refused: &mut Refused) {
 fn signers(refused: &mut Refused) {
     let (here, there) = (refused.network, world::other_network().id());
     for (name, item) in super::build::items(&there) {
-        // Everything of the other network carries over but the signature. Its proofs and chains
-        // hold hashes of that network, so proofs would already fail as contradictions.
+        // Records from the other network should fail only on their signature. Proofs are skipped:
+        // they contain that network's hashes, so they would already fail to decode.
         if matches!(
             name,
             "issue" | "spending" | "nothing decided" | "lost" | "document" | "accepted"
@@ -435,8 +437,8 @@ fn signers(refused: &mut Refused) {
     refused.item("receipt signed by another", "signature", &bytes);
 }
 
-/// Sealed bodies that do not open, and why. The header of each is that of the payment with a memo
-/// of 16 bytes.
+/// Returns encrypted bodies that must fail to decrypt, each with its expected error. All use the
+/// header of the sample payment with a 16-byte memo.
 pub(crate) fn bodies(network: &NetworkId) -> Value {
     let named = world::entries(network).swap_remove(1);
     let (header, body) = (named.entry.header(), named.entry.body());
@@ -451,7 +453,7 @@ pub(crate) fn bodies(network: &NetworkId) -> Value {
     let stranger = sealing("payer").agree(&sealing("stranger").public()).unwrap();
     let plaintext = named.plaintext.unwrap();
     let wrapped = seal::seal(network, &header.head(), &key, Some(&stranger), &plaintext);
-    // Under the view tag of the payee, so that only the commitment can refuse it.
+    // Keep the payee's view tag, so that only the commitment check can reject the body.
     let wrong = [&body[..33], &wrapped[33..]].concat();
     vec![
         row("iv changed", "bank", "commitment", &flip(0)),

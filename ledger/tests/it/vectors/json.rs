@@ -1,5 +1,5 @@
-//! Records as JSON: the fields by their names in `docs/protocol/protocol.md`, byte strings in lowercase
-//! hexadecimal, amounts and numbers as integers.
+//! Converts records to JSON for the test vectors. Field names follow `docs/protocol/protocol.md`;
+//! byte strings are lowercase hexadecimal and amounts are integers.
 
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::id::AuthorId;
@@ -41,7 +41,7 @@ pub(crate) fn definition(of: &Definition) -> Value {
     })
 }
 
-/// The kind's name and fields of any item.
+/// Returns an item's kind name and its fields as JSON.
 pub(crate) fn item(item: &Item) -> (&'static str, Value) {
     match item {
         Item::Certificate(record) => ("certificate", certificate(record)),
@@ -166,7 +166,7 @@ fn receipt(of: &Receipt) -> Value {
     })
 }
 
-/// The fields of a header.
+/// Converts an entry header to JSON.
 pub(crate) fn header(of: &Header) -> Value {
     let previous = of.position.previous().map(|previous| hex(previous.0));
     json!({
@@ -200,7 +200,7 @@ fn proof(of: &Proof) -> Value {
     json!({ "headers": sides, "header_ids": ids })
 }
 
-/// The fields of a receipt's statement.
+/// Converts a receipt's decrypted statement to JSON.
 pub(crate) fn statement(of: &Statement) -> Value {
     json!({
         "entry": hex(of.entry.0),
@@ -210,7 +210,7 @@ pub(crate) fn statement(of: &Statement) -> Value {
     })
 }
 
-/// The fields of a plaintext.
+/// Converts a decrypted entry body to JSON.
 pub(crate) fn plaintext(of: &Plaintext) -> Value {
     match of {
         Plaintext::Payment(body) => json!({

@@ -1,11 +1,11 @@
-//! Messages of a sync session as JSON, read from their bytes the way `docs/protocol/protocol.md` tells it
-//! and without the code that writes them. Tags, prefixes, bitmaps, sums and symbols are shown as
-//! their bytes on the wire.
+//! An independent parser that converts sync messages to JSON, written from
+//! `docs/protocol/protocol.md`. Tags, prefixes, bitmaps, sums and symbols are shown as their wire
+//! bytes.
 
 use super::json::hex;
 use serde_json::{Value, json};
 
-/// The name and fields of a message. Panics when a byte is missing or left.
+/// Parses a sync message into its name and fields. Panics on truncated input or trailing bytes.
 pub(crate) fn message(bytes: &[u8]) -> (&'static str, Value) {
     let (tag, rest) = bytes.split_first().unwrap();
     let mut reader = Reader(rest);
@@ -60,7 +60,7 @@ impl Reader<'_> {
         (0..self.u16()).map(|_| read(self)).collect()
     }
 
-    /// Values to the end of the message.
+    /// Reads values with `read` until the end of the message.
     fn rest(&mut self, read: fn(&mut Self) -> Value) -> Value {
         let mut values = Vec::new();
         while !self.0.is_empty() {
@@ -79,7 +79,7 @@ impl Reader<'_> {
         byte == 1
     }
 
-    /// As many bytes as the first one says.
+    /// Reads a bitmap with a one-byte length prefix and returns it as hexadecimal.
     fn counted(&mut self) -> Value {
         let (bytes, rest) = self.0[1..].split_at(usize::from(self.0[0]));
         self.0 = rest;
@@ -181,7 +181,7 @@ fn vector(reader: &mut Reader<'_>) -> Value {
 
 fn run(reader: &mut Reader<'_>) -> Value {
     let (base, bitmap) = (reader.u32(), reader.counted());
-    // One tag for every bit whose next one is not set.
+    // One tag follows for each stretch of consecutive set bits.
     let mut bits = [0; 8];
     let bytes = super::json::unhex(&bitmap);
     bits[..bytes.len()].copy_from_slice(&bytes);

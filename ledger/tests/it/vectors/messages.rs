@@ -1,5 +1,5 @@
-//! Builds the files of `docs/vectors` about sync: digests, and whole sessions between replicas of
-//! fixed content.
+//! Builds the sync test vectors in `docs/vectors`: digests, and complete sessions between replicas
+//! with fixed content.
 
 use super::json::{hex, unhex};
 use super::sessions::meetings;
@@ -14,10 +14,10 @@ use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 
-/// The names of the two sides, initiator first.
+/// Names of the two sides of a sync session, initiator first.
 pub(crate) const SIDES: [&str; 2] = ["initiator", "responder"];
 
-/// A replica with the bytes of what it holds.
+/// A replica with its in-memory item store.
 pub(crate) struct Node {
     pub(crate) replica: Replica,
     pub(crate) shelf: Stored,
@@ -37,7 +37,7 @@ impl Shelf for Stored {
 }
 
 impl Node {
-    /// A node of the vectors' network that has taken these items.
+    /// Creates a node on the test vectors' network and applies `items` to it.
     pub(crate) fn with(items: &[Vec<u8>]) -> Self {
         let replica = Replica::new(world::network());
         let mut node = Self { replica, shelf: Stored::default() };
@@ -57,27 +57,27 @@ impl Node {
     }
 }
 
-/// One session: what each side holds and wants.
+/// The setup of one sync session: each side's items and configuration.
 pub(crate) struct Meeting {
     pub(crate) handshake_hash: [u8; 32],
     pub(crate) items: [Vec<Vec<u8>>; 2],
     pub(crate) own: [Vec<AuthorId>; 2],
     pub(crate) force: [bool; 2],
-    /// Whether the initiator opens as one that knows that the cores differ.
+    /// Whether the initiator expects the replicas to differ, and so sends symbols with its opening.
     pub(crate) differs: bool,
-    /// Messages that never arrive, by their place in the transcript. A link loses none; what a
-    /// stream that fails leads to is seen only so.
+    /// Transcript indexes of messages to drop. Real links lose none, but this is the only way to
+    /// show the fallback after a symbol stream fails.
     pub(crate) lost: Vec<usize>,
 }
 
-/// What a session came to.
+/// The messages and results of a completed sync session.
 pub(crate) struct SessionTranscript {
-    /// The messages: which side sent them, and their bytes.
+    /// Every message sent, as (sender index, bytes).
     pub(crate) messages: Vec<(usize, Vec<u8>)>,
     pub(crate) in_sync: [Option<bool>; 2],
-    /// The digests of both sides before and after.
+    /// Both sides' digests, before (index 0) and after (index 1) the session.
     pub(crate) digests: [[Hash; 2]; 2],
-    /// All that each side holds at the end.
+    /// Both nodes' final state.
     pub(crate) nodes: [Node; 2],
 }
 
@@ -103,12 +103,13 @@ impl Meeting {
         }
     }
 
-    /// Carries every message to the other side, one at a time.
+    /// Runs the sync session, delivering messages one at a time.
     pub(crate) fn run(&self) -> SessionTranscript {
         self.run_watched(|_, _, _| {})
     }
 
-    /// As `run`, and shows every message to `watch` with its sender, in what state it speaks.
+    /// Runs the session like `run`, calling `watch` with the sender's index, its current state and
+    /// each message that it sends.
     pub(crate) fn run_watched(
         &self,
         mut watch: impl FnMut(usize, &Node, &[u8]),
@@ -159,7 +160,7 @@ impl Meeting {
     }
 }
 
-/// The keys of a session by the context that derives them.
+/// Derives the sync session key for `purpose` from the link's handshake hash.
 pub(crate) fn session_key(purpose: &str, handshake_hash: &[u8; 32]) -> [u8; 32] {
     blake3::derive_key(&format!("hundi v1 sync {purpose}"), handshake_hash)
 }
@@ -239,7 +240,7 @@ fn digests(network: &NetworkId) -> Value {
     json!({ "accumulators": accumulators.collect::<Vec<_>>(), "replicas": replicas })
 }
 
-/// The bytes that name a subject: a bank's number, or an author.
+/// Encodes a sync subject: a bank number or an author id.
 pub(crate) fn subject_bytes(of: &Subject) -> Vec<u8> {
     match of {
         Subject::Bank(bank) => bank.0.to_le_bytes().to_vec(),
@@ -275,7 +276,7 @@ fn replica(name: &str, of: &Replica, handshake_hash: &[u8; 32]) -> Value {
     })
 }
 
-/// The files about messages by name.
+/// Returns the name and JSON content of the payment and sync test vector files.
 pub(crate) fn files(network: &NetworkId) -> Vec<(&'static str, Value)> {
     vec![
         ("payments.json", payments::build(network)),
@@ -285,7 +286,7 @@ pub(crate) fn files(network: &NetworkId) -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// The meeting that a row of `sync.json` describes.
+/// Parses a session setup from a row of `sync.json`.
 pub(crate) fn meeting(row: &Value) -> Meeting {
     let list = |value: &Value| value.as_array().unwrap().clone();
     let author = |value: &Value| {

@@ -1,4 +1,5 @@
-//! Builds the file of `docs/vectors` about what phones that are pages say to people and to their bank.
+//! Builds `pages.json`: test vectors for browser wallets' payment requests and their signed
+//! requests to the bank.
 
 use super::json::hex;
 use super::world::{self, amount, payee, sealing, signing, text};

@@ -1,4 +1,4 @@
-//! Builds the file of `docs/vectors` about payment requests and offers.
+//! Builds `payments.json`: test vectors for payment requests and offers.
 
 use super::json::{self, hex};
 use super::messages::subject;
@@ -13,7 +13,7 @@ use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::request::PaymentRequest;
 use serde_json::{Value, json};
 
-/// The file.
+/// Returns the content of `payments.json`.
 pub(crate) fn build(network: &NetworkId) -> Value {
     let full = PaymentRequest {
         version: VERSION,
@@ -60,7 +60,7 @@ pub(crate) fn build(network: &NetworkId) -> Value {
     })
 }
 
-/// Text of these bytes, with the check that they call for.
+/// Encodes arbitrary bytes as a payment request URI with a valid checksum.
 fn uri(bytes: &[u8]) -> String {
     let check = blake3::derive_key("hundi v1 payment request", bytes);
     let bytes = [bytes, &check[..4]].concat();

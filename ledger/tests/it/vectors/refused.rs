@@ -1,44 +1,46 @@
-//! Messages of a session by themselves: some that are taken, most of them at a bound, and some that
-//! are none.
+//! Test vectors for individual sync messages: valid ones, mostly at a size limit, and malformed
+//! ones.
 
 use serde_json::{Value, json};
 
-/// A range of depth 0 that lists that many elements.
+/// Returns a hex `ranges` message that lists `count` elements for the full range.
 fn listed(count: usize) -> String {
-    // Author tags ascend as little-endian integers.
+    // Author tags must ascend as little-endian integers.
     let element = |at: usize| format!("{:02x}0000000001000000", at + 1);
     let elements: String = (0..count).map(element).collect();
     format!("0b00{count:02x}{elements}")
 }
 
-/// What a side holds of bank 1, that many certificates.
+/// Returns a hex `banks` message that lists `count` certificates for bank 1.
 fn certificates(count: usize) -> String {
     let row = |number: usize| format!("{number:02x}00aaaaaaaa");
     let rows: String = (1..=count).map(row).collect();
     format!("0c0001000100{count:02x}00{rows}00")
 }
 
-/// Symbols of the whole core from `start` on.
+/// Returns a hex `symbols` message with `count` zero symbols for the full range, numbered from
+/// `start`.
 fn symbols(start: u16, count: usize) -> String {
     let [low, high] = start.to_le_bytes();
     format!("0600{low:02x}{high:02x}{}", "00".repeat(12 * count))
 }
 
-/// A request for more with a sketch of zeros and that many own places.
+/// Returns a hex `more` message with an all-zero sketch of `bytes` bytes and `own` position
+/// prefixes.
 fn more(bytes: usize, own: usize) -> String {
     format!("07001900{}{}", "00".repeat(bytes), "beef".repeat(own))
 }
 
-/// Spaces are for whoever reads this file.
+/// Converts (name, hex) pairs to JSON rows, removing the spaces that were added for readability.
 fn rows(rows: &[(&str, String)]) -> Value {
     let row =
         |(name, bytes): &(&str, String)| json!({ "name": name, "bytes": bytes.replace(' ', "") });
     rows.iter().map(row).collect()
 }
 
-/// Messages that decode. All but the openings are too early for a session that waits for one.
+/// Returns sync messages that decode. A new session rejects all but the openings as out of order.
 pub(crate) fn taken() -> Value {
-    // Three runs of set bits, the highest one among them.
+    // A bitmap with three separate set bits, including bit 63, and a tag for each.
     let run = "07000000 08 8100000000000080 aaaaaaaa bbbbbbbb cccccccc";
     let records = "aaaa 2c01 0105 0100 70110100 bbbb cccc";
     rows(&[
@@ -67,7 +69,7 @@ pub(crate) fn taken() -> Value {
     ])
 }
 
-/// Messages that do not decode.
+/// Returns sync messages that must fail to decode.
 pub(crate) fn refused() -> Value {
     let vector = |rest: &str| format!("03 00 0100000000 {rest}");
     rows(&[

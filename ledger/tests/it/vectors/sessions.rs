@@ -1,5 +1,5 @@
-//! What the two sides of the sessions in `docs/vectors/sync.json` hold. Each session shows one
-//! thing that a session can meet.
+//! Initial replica contents for the sync sessions in `docs/vectors/sync.json`. Each session
+//! demonstrates one scenario.
 
 use super::messages::Meeting;
 use super::world::{self, amount, signing};
@@ -15,7 +15,7 @@ use hundi_ledger::record::proof::Proof;
 use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::sign::SecretKey;
 
-/// The items of two sides, initiator first.
+/// The encoded items that each side starts with, initiator first.
 type Sides = [Vec<Vec<u8>>; 2];
 
 pub(crate) fn encoded(items: &[Item]) -> Vec<Vec<u8>> {
@@ -26,13 +26,13 @@ fn sides(initiator: &[Item], responder: &[Item]) -> Sides {
     [encoded(initiator), encoded(responder)]
 }
 
-/// An author of bank 7 that is nobody in particular.
+/// A generated author at bank 7.
 struct TestAuthor {
     key: SecretKey,
 }
 
 impl TestAuthor {
-    /// Another one for every number below 128.
+    /// Creates a deterministic author. `number` must be below 128.
     fn new(number: u8) -> Self {
         Self { key: SecretKey::from_seed(&[0x80 + number; 32]) }
     }
@@ -41,12 +41,12 @@ impl TestAuthor {
         AuthorId { bank: BankNumber(7), key: self.key.public() }
     }
 
-    /// Its grant that only enrols.
+    /// Returns the author's enrolment grant.
     fn grant(&self, network: &NetworkId) -> Item {
         enrolment(network, self.author())
     }
 
-    /// An entry behind that of id `previous`; `body` makes it another one.
+    /// Signs an entry that follows `previous`. Different `body` bytes give conflicting entries.
     fn entry(&self, network: &NetworkId, sequence: u32, previous: Hash, body: u8) -> Entry {
         let header = Header {
             author: self.author(),
@@ -56,7 +56,7 @@ impl TestAuthor {
         Entry::sign(network, header, vec![body], &self.key).unwrap().into_inner()
     }
 
-    /// Its log: one entry for every body, the first at number 0.
+    /// Builds a hash-linked log with one entry per byte of `bodies`, starting at sequence 0.
     fn log(&self, network: &NetworkId, bodies: &[u8]) -> Vec<Entry> {
         let mut log: Vec<Entry> = Vec::new();
         for (sequence, body) in (0..).zip(bodies) {
@@ -67,7 +67,7 @@ impl TestAuthor {
     }
 }
 
-/// A grant of bank 7 that only enrols.
+/// Returns bank 7's enrolment grant for `author`, which allows no spending.
 fn enrolment(network: &NetworkId, author: AuthorId) -> Item {
     let nothing = amount(0);
     let grant = Grant {
@@ -93,17 +93,17 @@ fn grant(network: &NetworkId, at: usize) -> Item {
     Item::Grant(world::signed_grants(network)[at].1.clone().into_inner())
 }
 
-/// An entry of the payer.
+/// Returns the sample payer's entry at index `at`.
 fn entry(network: &NetworkId, at: usize) -> Item {
     Item::Entry(world::entries(network)[at].entry.clone().into_inner())
 }
 
-/// The payer's first checkpoint, which decides nothing.
+/// Returns the payer's first checkpoint, which decides no entries.
 fn first_checkpoint(network: &NetworkId) -> Item {
     Item::Checkpoint(world::checkpoints(network)[0].1.clone().into_inner())
 }
 
-/// The payer's checkpoint that has decided its first two entries.
+/// Returns a checkpoint that settles the payer's first two entries.
 pub(crate) fn checkpoint(network: &NetworkId) -> Item {
     checkpoint_salted(network, 0x2f)
 }
@@ -129,7 +129,7 @@ fn bulletin(network: &NetworkId) -> Item {
     Item::Bulletin(world::by_bank(network, world::bulletin()).into_inner())
 }
 
-/// Two replicas that differ in most ways at once.
+/// Scenario: two small replicas that differ in most record kinds.
 fn small(network: &NetworkId) -> Sides {
     let freeze = Item::Freeze(world::freezes(network)[2].1.clone().into_inner());
     let mut initiator: Vec<Item> = [0, 1, 3].map(|at| certificate(network, at)).into();
@@ -144,15 +144,15 @@ fn small(network: &NetworkId) -> Sides {
     sides(&initiator, &responder)
 }
 
-/// What the first side of the small session holds, without its cache.
+/// Scenario: both sides hold the initiator's items from [`small`], without the cached receipt.
 fn equal(network: &NetworkId) -> Sides {
     let [mut items, _] = small(network);
     items.pop();
     [items.clone(), items]
 }
 
-/// A newer checkpoint at the initiator, entries that it decides and one that it does not at the
-/// responder.
+/// Scenario: the initiator has a newer checkpoint. The responder has two entries that this
+/// checkpoint decides and one that it does not.
 fn newer_checkpoint(network: &NetworkId) -> Sides {
     let common = [
         certificate(network, 0),
@@ -167,7 +167,7 @@ fn newer_checkpoint(network: &NetworkId) -> Sides {
     sides(&initiator, &responder.concat())
 }
 
-/// One log with gaps on both sides.
+/// Scenario: each side lacks different entries of the same log.
 fn gaps(network: &NetworkId) -> Sides {
     let one = TestAuthor::new(1);
     let log = one.log(network, &[1, 2, 3, 4, 5, 6, 7, 8]);
@@ -179,7 +179,8 @@ fn gaps(network: &NetworkId) -> Sides {
     sides(&with(&[0, 1, 3, 5, 6]), &with(&[1, 2, 5, 7]))
 }
 
-/// Two entries at one number, one on each side: a proof on both after it.
+/// Scenario: the sides hold conflicting entries at one sequence number, so both end up with a
+/// double-spend proof.
 fn branches(network: &NetworkId) -> Sides {
     let one = TestAuthor::new(1);
     let log = |last: u8| {
@@ -189,7 +190,8 @@ fn branches(network: &NetworkId) -> Sides {
     sides(&log(3), &log(4))
 }
 
-/// A proof and a freeze at the initiator, entries of the same authors at the responder.
+/// Scenario: the initiator has a double-spend proof and a freeze; the responder has entries by the
+/// same two authors.
 fn evidence(network: &NetworkId) -> Sides {
     let (liar, thief) = (TestAuthor::new(1), TestAuthor::new(2));
     let [mine, other] = [3, 4].map(|last| liar.log(network, &[1, last]).swap_remove(1));
@@ -209,7 +211,7 @@ fn evidence(network: &NetworkId) -> Sides {
     sides(&[&common[..], &[proof, freeze]].concat(), &[&common[..], &entries[..]].concat())
 }
 
-/// Certificates and bulletins of two banks, and nothing else.
+/// Scenario: the sides hold only certificates and bulletins, and differ in both.
 fn banks(network: &NetworkId) -> Sides {
     let newer = Bulletin { epoch: 5, time: world::bulletin().time + 60, ..world::bulletin() };
     let newer = Item::Bulletin(world::by_bank(network, newer).into_inner());
@@ -219,7 +221,7 @@ fn banks(network: &NetworkId) -> Sides {
     sides(&initiator, &responder)
 }
 
-/// Entries of a proven author on one side, beside a core that differs.
+/// Scenario: only the initiator caches a double spender's entries, and it also has one more author.
 fn cache(network: &NetworkId) -> Sides {
     let (one, other) = (TestAuthor::new(1), TestAuthor::new(2));
     let [a, b] = [3, 4].map(|last| one.log(network, &[1, last]));
@@ -231,7 +233,8 @@ fn cache(network: &NetworkId) -> Sides {
     sides(&initiator, &[&common[..], &[proof]].concat())
 }
 
-/// What a bank signed twice: grants of one serial, checkpoints of one number.
+/// Scenario: a faulty bank signed two grants with the same serial and two checkpoints with the same
+/// number.
 fn ties(network: &NetworkId) -> Sides {
     let twice = Grant { cap: amount(200_000), ..world::grant() };
     let twice = Item::Grant(world::by_bank(network, twice).into_inner());
@@ -243,8 +246,8 @@ fn ties(network: &NetworkId) -> Sides {
     )
 }
 
-/// Enrolled authors: those below `common` on both sides, then `each` more on each; the first
-/// of these has an entry.
+/// Scenario: `common` authors are on both sides and `each` more are on each side alone. The first
+/// of a side's own authors also has an entry.
 fn many(network: &NetworkId, common: u8, each: u8) -> Sides {
     let with = |more: std::ops::Range<u8>| {
         let mut items = vec![certificate(network, 3)];
@@ -256,7 +259,7 @@ fn many(network: &NetworkId, common: u8, each: u8) -> Sides {
     [with(common..common + each), with(common + each..common + 2 * each)]
 }
 
-/// Every session of the vectors, by name.
+/// Returns the name and setup of every session in `sync.json`.
 pub(crate) fn meetings(network: &NetworkId) -> Vec<(&'static str, Meeting)> {
     let mut apart = Meeting::new(0xb1, small(network));
     apart.own[0].push(world::payer());
@@ -267,7 +270,7 @@ pub(crate) fn meetings(network: &NetworkId) -> Vec<(&'static str, Meeting)> {
     let mut large = Meeting::new(0xbc, many(network, 4, 40));
     large.own = [4, 44].map(|at| vec![TestAuthor::new(at).author()]);
     let mut failed = Meeting::new(0xbd, many(network, 20, 17));
-    // The symbols that answer the first request for more.
+    // Drop the symbols that answer the first `more` request.
     failed.lost = vec![5];
     let mut unheard = Meeting::new(0xbe, many(network, 2, 1));
     unheard.lost = vec![1];

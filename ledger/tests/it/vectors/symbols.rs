@@ -1,29 +1,30 @@
-//! Author tags, states, symbols and sketches a second time, from what `docs/protocol/protocol.md` says and
-//! without the code that sessions use; and the file of `docs/vectors` that shows them.
+//! An independent implementation of the set reconciliation primitives in
+//! `docs/protocol/protocol.md`: author tags, state tags, symbols and sketches. Also builds
+//! `symbols.json`.
 
 use super::json::hex;
 use serde_json::{Value, json};
 
-/// The modulus of symbols.
+/// The prime modulus of symbol arithmetic, 2^40 - 87.
 pub(crate) const P: u64 = 1_099_511_627_689;
-/// Levels and cells of a sketch.
+/// Number of levels in a sketch, each of [`CELLS`] one-byte cells.
 const LEVELS: usize = 14;
 const CELLS: usize = 32;
 
-/// An author tag and a state.
+/// A set element as (author tag, state tag).
 pub(crate) type Element = (u64, u32);
 
-/// The tag of a subject by its bytes, under K_short.
+/// Computes the author tag of an encoded bank or author, under the session key `K_short`.
 pub(crate) fn author_tag(short: &[u8; 32], subject: &[u8]) -> u64 {
     1 + wide(short, subject) % (P - 1)
 }
 
-/// The state of an element, under K_tag.
+/// Computes the state tag of a set element, under the session key `K_tag`.
 pub(crate) fn state(tag: &[u8; 32], element: &[u8; 32]) -> u32 {
     u32::try_from(wide(tag, element) >> 32).unwrap().max(1)
 }
 
-/// The first 8 bytes of a keyed hash.
+/// Returns the first 8 bytes of a keyed BLAKE3 hash as a little-endian integer.
 pub(crate) fn wide(key: &[u8; 32], bytes: &[u8]) -> u64 {
     u64::from_le_bytes(*blake3::keyed_hash(key, bytes).as_bytes().first_chunk().unwrap())
 }
@@ -34,7 +35,7 @@ fn mix(value: u64) -> u64 {
     value ^ value >> 31
 }
 
-/// The symbols below `end` that a tag maps to.
+/// Returns the indexes below `end` of the symbols that an author tag contributes to.
 pub(crate) fn places(author: u64, end: u64) -> Vec<u64> {
     let draw = |k: u64| mix(author.wrapping_add(k.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
     let near = |n: &u64| (draw(n / 4 + 1) >> (16 * (n % 4)) & 0xffff) * (n + 2) < 1 << 17;
@@ -59,7 +60,7 @@ fn check(author: u64) -> u16 {
     u16::try_from(mix(author) & 0xffff).unwrap() | 1
 }
 
-/// Symbols 0 to `count` of a set.
+/// Encodes the first `count` reconciliation symbols of a set.
 pub(crate) fn symbols(of: &[Element], count: usize) -> Vec<[u8; 12]> {
     let mut sums = vec![(0u64, 0u64, 0u16); count];
     for (author, state) in of {
@@ -78,7 +79,7 @@ pub(crate) fn symbols(of: &[Element], count: usize) -> Vec<[u8; 12]> {
     sums.iter().map(bytes).collect()
 }
 
-/// The sketch of a set.
+/// Computes a set's sketch, from which a peer estimates the size of the set difference.
 pub(crate) fn sketch(of: &[Element]) -> Vec<u8> {
     let mut cells = vec![0u8; LEVELS * CELLS];
     for (author, state) in of {
@@ -90,13 +91,13 @@ pub(crate) fn sketch(of: &[Element]) -> Vec<u8> {
     cells
 }
 
-/// What a level with 8, 9, … 32 equal cells counts, in sixteenths.
+/// Estimated differences in a sketch level with 8, 9, … 32 equal cells, in sixteenths.
 const COUNTS: [u64; 25] = [
     710, 649, 596, 547, 502, 461, 423, 388, 355, 324, 295, 267, 241, 216, 192, 169, 147, 126, 106,
     87, 68, 50, 33, 16, 0,
 ];
 
-/// About how many differ, from two sketches.
+/// Estimates the number of differing elements from the sketches of two sets.
 pub(crate) fn estimate(a: &[u8], b: &[u8]) -> u64 {
     let mut sixteenths = 0;
     for level in (0..LEVELS).rev() {
@@ -110,7 +111,7 @@ pub(crate) fn estimate(a: &[u8], b: &[u8]) -> u64 {
     sixteenths / 16
 }
 
-/// Made up sets: `count` elements, other ones for every `salt`.
+/// Generates `count` pseudo-random set elements from the seed `salt`.
 fn made_up(salt: u64, count: u64) -> Vec<Element> {
     let element = |at: u64| {
         let value = mix(salt << 32 | at);
@@ -127,7 +128,8 @@ fn elements(of: &[Element]) -> Value {
     of.iter().map(|(author, state)| json!({ "author": tag(*author), "state": state })).collect()
 }
 
-/// Two sets with the symbols of both, and what they differ in: theirs less ours.
+/// Builds a test vector row: two sets, their symbols and sketches, and their difference (`theirs`
+/// minus `ours`).
 fn row(name: &str, ours: &[Element], theirs: &[Element], count: usize) -> Value {
     let all: std::collections::BTreeMap<u64, i64> =
         ours.iter().chain(theirs).map(|(author, _)| (*author, 0)).collect();
@@ -153,9 +155,9 @@ fn row(name: &str, ours: &[Element], theirs: &[Element], count: usize) -> Value 
     })
 }
 
-/// The file `symbols.json`.
+/// Returns the content of `symbols.json`.
 pub(crate) fn build() -> Value {
-    // The last has the largest u, 2^32, at its first step.
+    // The last tag makes `u` in `places` reach its maximum, 2^32, on the first iteration.
     let authors = [1, 2, 86, 0x12_3456_789a, P - 1, 710_337_961_327];
     let places = authors.map(|author| {
         json!({ "author": tag(author), "check": check(author), "places": places(author, 1024) })

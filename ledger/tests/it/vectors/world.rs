@@ -1,5 +1,5 @@
-//! The small world that the test vectors describe: a network of two banks, a payer, a payee and
-//! one record of every kind. Every key comes from a fixed seed, and nothing from a clock.
+//! Fixtures for the test vectors: a network of two banks, a payer, a payee and records of every
+//! kind. Keys and times are fixed, so the output is deterministic.
 
 use hundi_ledger::body::{GrantRequest, Payment, Place, Plaintext, Refund};
 use hundi_ledger::codec::{List, Text};
@@ -18,7 +18,7 @@ use hundi_ledger::record::{BankRecord, Record, Signed, VERSION, Verified, sign};
 use hundi_ledger::seal::{self, ContentKey, SealingSecret};
 use hundi_ledger::sign::SecretKey;
 
-/// Signing keys: name, and the byte that fills the seed.
+/// Test signing keys, as (name, byte that fills the seed).
 pub(crate) const SIGNING: [(&str, u8); 8] = [
     ("root_1", 1),
     ("root_7", 2),
@@ -30,17 +30,17 @@ pub(crate) const SIGNING: [(&str, u8); 8] = [
     ("bearer", 8),
 ];
 
-/// Sealing keys: name, and the byte that fills the secret.
+/// Test X25519 encryption keys, as (name, byte that fills the secret).
 pub(crate) const SEALING: [(&str, u8); 5] =
     [("bank_1", 0x21), ("bank_7", 0x22), ("payer", 0x23), ("payee", 0x24), ("stranger", 0x25)];
 
-/// The signing key of that name.
+/// Returns the named key from [`SIGNING`].
 pub(crate) fn signing(name: &str) -> SecretKey {
     let (_, byte) = SIGNING.iter().find(|(known, _)| *known == name).unwrap();
     SecretKey::from_seed(&[*byte; 32])
 }
 
-/// The sealing secret of that name.
+/// Returns the named secret from [`SEALING`].
 pub(crate) fn sealing(name: &str) -> SealingSecret {
     let (_, byte) = SEALING.iter().find(|(known, _)| *known == name).unwrap();
     SealingSecret::from_bytes(&[*byte; 32])
@@ -58,12 +58,12 @@ pub(crate) fn author(bank: u16, name: &str) -> AuthorId {
     AuthorId { bank: BankNumber(bank), key: signing(name).public() }
 }
 
-/// The author of most entries.
+/// Returns the sample payer, a customer of bank 1, who signs most test entries.
 pub(crate) fn payer() -> AuthorId {
     author(1, "payer")
 }
 
-/// Whom it pays; banks elsewhere.
+/// Returns the sample payee, a customer of bank 7.
 pub(crate) fn payee() -> AuthorId {
     author(7, "payee")
 }
@@ -91,7 +91,7 @@ pub(crate) fn network() -> Network {
     Network::new(definition()).unwrap()
 }
 
-/// The same banks, started one second later: another network.
+/// Returns a network with the same banks but a later start time, and therefore a different id.
 pub(crate) fn other_network() -> Network {
     Network::new(Definition { start: 1_700_000_001, ..definition() }).unwrap()
 }
@@ -127,7 +127,7 @@ pub(crate) fn certificates(
     ]
 }
 
-/// The payer's first spending grant.
+/// Returns the payer's first spending grant, unsigned.
 pub(crate) fn grant() -> Grant {
     Grant {
         version: VERSION,
@@ -200,7 +200,7 @@ fn grants() -> Vec<(&'static str, Grant)> {
     ]
 }
 
-/// One position of the payer's money log; sequence 0 has no previous.
+/// Returns the log position for `sequence`. `previous` is ignored at sequence 0.
 pub(crate) fn position(sequence: u32, previous: Hash) -> Position {
     match sequence {
         0 => Position::First,
@@ -208,7 +208,7 @@ pub(crate) fn position(sequence: u32, previous: Hash) -> Position {
     }
 }
 
-/// A drafted header of the payer, its body hash not yet set.
+/// Returns an unsigned entry header of the payer, with a placeholder body hash.
 pub(crate) fn draft(kind: Kind, at: Position, serial: u16, spends: u64, total: u64) -> Header {
     Header {
         version: VERSION,
@@ -223,7 +223,7 @@ pub(crate) fn draft(kind: Kind, at: Position, serial: u16, spends: u64, total: u
     }
 }
 
-/// Signs a drafted header over `body`.
+/// Sets the header's body hash and signs the entry with the payer's key.
 pub(crate) fn finish(network: &NetworkId, mut header: Header, body: Vec<u8>) -> Verified<Entry> {
     header.body_hash = body_hash(network, &body);
     Entry::sign(network, header, body, &signing("payer")).unwrap()
@@ -240,7 +240,7 @@ pub(crate) fn payment_plaintext(memo: &str) -> Plaintext {
     })
 }
 
-/// A body sealed as the payer seals it.
+/// Encrypts an entry body as the payer would.
 pub(crate) fn sealed(network: &NetworkId, header: &Header, plaintext: &Plaintext) -> Vec<u8> {
     let head = header.head();
     let secret = sealing("payer");
@@ -249,23 +249,24 @@ pub(crate) fn sealed(network: &NetworkId, header: &Header, plaintext: &Plaintext
     seal::seal(network, &head, &key, payee.as_ref(), plaintext)
 }
 
-/// The content key as the payer's bank derives it.
+/// Derives the key of an entry's body as the payer's bank would.
 pub(crate) fn bank_content_key(network: &NetworkId, header: &Header) -> ContentKey {
     let shared = sealing("bank_1").agree(&sealing("payer").public()).unwrap();
     seal::content_key(network, &shared, &header.head())
 }
 
-/// One entry of every kind, with its plaintext where it has one.
+/// A named sample entry, with its plaintext if the body is encrypted.
 pub(crate) struct NamedEntry {
     pub(crate) name: &'static str,
     pub(crate) entry: Verified<Entry>,
     pub(crate) plaintext: Option<Plaintext>,
 }
 
-/// Name, kind, serial, amount, total, plaintext, and the body of kinds that seal nothing.
+/// An entry to build: name, kind, grant serial, amount, spending total, plaintext, and the raw body
+/// for unencrypted kinds.
 type Step<'a> = (&'static str, Kind, u16, u64, u64, Option<Plaintext>, &'a [u8]);
 
-/// The payer's two logs: every kind, chained.
+/// Returns the payer's money log and then its document log, covering every entry kind.
 pub(crate) fn entries(network: &NetworkId) -> Vec<NamedEntry> {
     let long = "क".repeat(85);
     let everything = Plaintext::Payment(Payment {
@@ -323,7 +324,7 @@ pub(crate) fn entries(network: &NetworkId) -> Vec<NamedEntry> {
     entries
 }
 
-/// One proof of every form of contradiction.
+/// Returns one double-spend proof for each form of contradiction.
 pub(crate) fn proofs(network: &NetworkId) -> Vec<(&'static str, Verified<Proof>)> {
     let pay = Kind::PAYMENT;
     let elsewhere = Hash([0x77; 32]);
@@ -369,7 +370,7 @@ fn checkpoint() -> Checkpoint {
     }
 }
 
-/// Two checkpoints of the payer: nothing decided yet, and one with everything.
+/// Returns two checkpoints of the payer: an empty one, and one that uses every field and outcome.
 pub(crate) fn checkpoints(
     network: &NetworkId,
 ) -> Vec<(&'static str, Verified<Signed<Checkpoint>>)> {
@@ -433,7 +434,7 @@ pub(crate) fn freezes(network: &NetworkId) -> Vec<(&'static str, Verified<Signed
     .into()
 }
 
-/// A bulletin whose time is exactly the latest that its epoch allows.
+/// Returns a bulletin with the latest bank time that its epoch allows.
 pub(crate) fn bulletin() -> Bulletin {
     Bulletin {
         version: VERSION,
@@ -450,7 +451,7 @@ pub(crate) fn bulletin() -> Bulletin {
     }
 }
 
-/// What the payee states about the payment, one statement per verdict.
+/// Returns one receipt statement about `entry` for each payee verdict.
 pub(crate) fn statements(entry: Hash) -> Vec<Statement> {
     [
         PayeeVerdict::Accepted,
@@ -466,7 +467,7 @@ pub(crate) fn statements(entry: Hash) -> Vec<Statement> {
     .into()
 }
 
-/// Signs a record of bank 1 with the key that its role needs.
+/// Signs a record with bank 1's issuing or settlement key, as the record type requires.
 pub(crate) fn by_bank<T: BankRecord + Record>(
     network: &NetworkId,
     record: T,
@@ -475,12 +476,12 @@ pub(crate) fn by_bank<T: BankRecord + Record>(
     sign(network, record, &signing(key)).unwrap()
 }
 
-/// Every grant, signed.
+/// Returns all sample grants, named and signed.
 pub(crate) fn signed_grants(network: &NetworkId) -> Vec<(&'static str, Verified<Signed<Grant>>)> {
     grants().into_iter().map(|(name, grant)| (name, by_bank(network, grant))).collect()
 }
 
-/// The payee as a maker of receipts.
+/// Returns the payee's identity for signing receipts.
 pub(crate) fn signer() -> seal::receipt::Signer {
     seal::receipt::Signer { author: payee(), sealing: sealing("payee").public() }
 }

@@ -1,4 +1,5 @@
-//! What a payee takes while it holds something else of the payer, or lacks what stands before.
+//! Tests of payment acceptance when the payee holds other entries of the payer, or lacks the
+//! preceding ones.
 
 use super::{Scene, not_now, payee, refuse};
 use crate::world::{
@@ -25,7 +26,7 @@ fn live(serial: u16, total: u64, settled: u64) -> List<LiveGrant, 17> {
     List::new(vec![LiveGrant { serial: Serial(serial), total, settled }]).unwrap()
 }
 
-/// The last of some entries decided, with everything before it.
+/// Sets a checkpoint's settled frontier to `last`, with a carry window of 40 entries after it.
 fn reaches(record: &mut Checkpoint, last: &Claim) {
     record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
     record.carry_to = last.sequence() + 40;
@@ -62,7 +63,7 @@ fn behind_the_frontier_alone_only_a_complete_checkpoint_does() {
         scene.previous = None;
         assert_eq!(scene.judge(), expected, "complete: {is_complete}");
     }
-    // A bank whose salt happens to end like that does not say what it does not mean.
+    // An incomplete checkpoint's salt must never end in the `full` or `lost` marker by chance.
     assert!(!marked(marked([7; 16], true), false).ends_with(b"full"));
     assert!(!marked(marked_lacking([7; 16]), false).ends_with(b"lost"));
 }
@@ -88,13 +89,14 @@ fn a_grant_that_begins_later_needs_a_checkpoint_that_reaches_it() {
     }
 }
 
-/// The payee holds a payment at number 0; the bank has decided something else there, or has passed it.
+/// The payee holds a payment at sequence 0, but the bank's checkpoint has passed that number
+/// without listing it, or lists a different entry.
 #[test]
 fn nothing_is_taken_beside_a_payment_that_the_bank_does_not_know() {
     let mut payer = Writer::new(A, 1);
     let mut clone = payer.clone();
     let held = clone.pay(5);
-    // Nothing of the same amount, or a payment to somebody else: the log goes on beyond it.
+    // The payer's real log has a different payment at sequence 0, and continues far beyond it.
     let first = payer.pay(20);
     let mut last = first.clone();
     for _ in 0..70 {
@@ -117,16 +119,18 @@ fn nothing_is_taken_beside_a_payment_that_the_bank_does_not_know() {
     assert_eq!(judge_with(&other, &[held.claim]), not_now(DeferReason::TooManyUnsettled));
     let known = scene(&[(&held.claim, Outcome::Settled)]);
     assert_eq!(judge_with(&known, &[held.claim]), accept(1));
-    // What moves nothing is not named for long, and is no reason.
+    // Checkpoints list zero-amount entries only briefly, so an unlisted one does not defer the
+    // payment.
     let free = Claim { spent_total: held.claim.start, ..held.claim };
     assert_eq!(judge_with(&silent, &[free]), accept(1));
-    // Once its grant has expired it takes nothing from another one.
+    // The unlisted payment stops counting once its grant has expired.
     let mut expired = silent;
     expired.now += 2 * 86_400;
     assert_ne!(judge_with(&expired, &[held.claim]), not_now(DeferReason::TooManyUnsettled));
 }
 
-/// Invariant I3, as far as a payee can see: what is settled and held leaves so much of the limit.
+/// Invariant I3 (solvency) at the payee: settled, held and new payments together must fit the
+/// grant's limit.
 #[test]
 fn what_is_settled_and_held_leaves_the_rest_of_the_limit() {
     let scene = |settled| {
@@ -157,7 +161,8 @@ fn a_number_at_which_the_bank_names_another_entry_is_taken() {
     assert_eq!(before.judge(), refuse(RefusedContradiction));
 }
 
-/// What a relay makes of a payment at a number that the bank has passed, and does not name.
+/// A relay receives a payment below the settled frontier that the checkpoint does not list. It
+/// caches the payment as double-spend evidence if the checkpoint is marked complete.
 #[test]
 fn silence_of_a_complete_checkpoint_is_evidence() {
     let mut payer = Writer::new(A, 1);
@@ -167,7 +172,7 @@ fn silence_of_a_complete_checkpoint_is_evidence() {
     for (total, is_complete, expected) in [
         (70, false, Status::Decided),
         (70, true, Status::Cached),
-        // No honest log goes on below what it has promised.
+        // Also evidence: the payment's total (30) exceeds the total at the frontier.
         (29, false, Status::Cached),
     ] {
         let checkpoint = checkpoint_with(payer.id, 1, |record| {
@@ -181,7 +186,8 @@ fn silence_of_a_complete_checkpoint_is_evidence() {
     }
 }
 
-/// Whoever renews a limit often has more grants whose claims go on than are in force.
+/// An author that renews its limit often has many grants that can no longer be spent but are still
+/// in their claim period.
 #[test]
 fn a_seventeenth_grant_drops_no_payment_under_the_first() {
     let mut payer = Writer::new(A, 1);
@@ -192,7 +198,7 @@ fn a_seventeenth_grant_drops_no_payment_under_the_first() {
         let _ = node.take(&grant(payer.id, serial));
     }
     assert_eq!(node.core(&payer.id), [0]);
-    // However many a bank signs, so many are held, whatever order they come in.
+    // Beyond `GRANTS_HELD_MAX` the oldest grants are dropped, whatever the arrival order.
     let mut other = node.clone();
     let more = GRANTS_PER_AUTHOR_MAX as u16 + 2..=GRANTS_HELD_MAX as u16 + 9;
     for serial in more.clone() {

@@ -1,4 +1,4 @@
-//! Two phones that have no network: everything goes from screen to camera.
+//! Payments between two offline phones, using only QR codes.
 
 use crate::gateway::{Gateway, ORIGIN};
 use crate::phone::Page;
@@ -6,7 +6,8 @@ use hundi_api::codes::{Codes, ScanProgress};
 use hundi_api::wallet::{DecodedRequest, History, Paid, Payment, Request};
 use serde_json::{Value, json};
 
-/// Holds one phone's screen to the other's camera; the order is that in which cheap cameras see codes.
+/// Scans a payment's QR codes from `from` into `to` until the payment is recognised. Returns the
+/// final progress and the number of codes scanned.
 fn hold(from: &mut Page, to: &mut Page, id: &str) -> (ScanProgress, usize) {
     let shown: Codes = from.get(&format!("/v1/payments/{id}/codes"));
     assert!(!shown.codes.is_empty());
@@ -34,14 +35,14 @@ fn a_payment_goes_from_screen_to_camera_and_back() {
             "{}",
             request.uri.len()
         );
-        // The bank's word for the payee is in the code: they have never met.
+        // The request carries the payee's bank-signed name, so the payer needs no earlier contact.
         let asked: DecodedRequest = asha.post("/v1/requests/read", json!({ "uri": request.uri }));
         assert_eq!((asked.name.as_deref(), asked.amount_minor), (Some("Ravi's Tea"), Some(sum)));
         let paid: Paid = asha.post("/v1/payments", json!({ "uri": request.uri }));
         let again: Paid = asha.post("/v1/payments", json!({ "uri": request.uri }));
         assert!(!paid.resumed && again.resumed && again.id == paid.id);
 
-        // Whoever has the same bank needs two codes of three.
+        // A payee at the same bank needs only two of the three codes.
         let (heard, read) = hold(&mut asha, &mut ravi, &paid.id);
         assert_eq!((heard.payment.as_ref(), read), (Some(&paid.id), 2));
         let payment: Payment = ravi.get(&format!("/v1/payments/{}", paid.id));

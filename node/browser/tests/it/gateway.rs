@@ -1,4 +1,4 @@
-//! The other side of the socket: a relay that has what the bank has signed.
+//! Mock gateway: a relay engine that serves bank-signed records to the phones under test.
 
 use crate::phone::Page;
 use hundi_api::people::{Bank as Shown, Join};
@@ -44,7 +44,7 @@ impl Gateway {
         gateway
     }
 
-    /// What the bank's page says to newcomers.
+    /// Returns the bank's response to `GET /v1/bank`.
     pub fn shown(&self) -> Shown {
         let genesis = self.bank.network.encode().iter().map(|byte| format!("{byte:02x}")).collect();
         Shown { bank: 1, name: "First Bank".to_owned(), genesis, now_ms: 0 }
@@ -55,7 +55,7 @@ impl Gateway {
         self.handle(Input::Command { id: 0, command }, None);
     }
 
-    /// A phone with an invitation, joined, with that limit and name.
+    /// Enrols a new phone by invitation, and grants it the given offline limit and name.
     pub fn join(&mut self, invitation: &str, limit: u64, name: &str) -> Page {
         let mut page = Page::open([Vec::new(), Vec::new()]);
         let (bank, origin) = (self.shown(), ORIGIN.to_owned());
@@ -88,7 +88,7 @@ impl Gateway {
         self.publish(items.into());
     }
 
-    /// Connects a phone until both have nothing more to say, then cuts the connection.
+    /// Connects a phone, exchanges frames until both sides are idle, then disconnects.
     pub fn meet(&mut self, page: &mut Page) {
         let tag = &self.bank.network.id().to_string()[..16];
         self.links += 1;

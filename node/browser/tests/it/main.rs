@@ -1,4 +1,5 @@
-//! Whole phones as their pages drive them, with a log that can be cut anywhere, and a gateway on the other side of the socket.
+//! Integration tests of the browser device, with a simulated web worker, truncatable log files and
+//! a mock gateway.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod codes;

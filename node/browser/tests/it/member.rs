@@ -1,4 +1,4 @@
-//! What becomes of a phone that is stopped at any byte, copied, or damaged.
+//! Recovery of a browser wallet after a crash, a restored copy, log corruption or a wrong clock.
 
 use crate::gateway::Gateway;
 use crate::phone::Page;
@@ -22,7 +22,7 @@ fn stopped_at_any_byte_it_forgets_nothing_that_it_said() {
         files[file].truncate(cut);
         let mut opened = Page::open(files);
         let again: Paid = opened.post("/v1/payments", json!({ "uri": request.uri }));
-        // Nobody has seen a payment that was not flushed: it may be made anew.
+        // A payment that was not fully flushed was never sent, so signing it again is safe.
         assert_eq!(again.resumed, cut == after[file].len(), "cut at {cut}");
         assert!(!again.resumed || again.id == paid.id);
         let balance: Balance = opened.get("/v1/balance");
@@ -43,7 +43,7 @@ fn a_long_life_stays_small_and_opens_between_any_two_writes() {
     let both: Vec<_> = both.cloned().collect();
     assert!(!both.is_empty(), "the log has never been begun anew");
     for files in both {
-        // Stopped before the old file was emptied.
+        // Simulates a crash after compaction, before the old file was emptied.
         let balance: Balance = Page::open(files).get("/v1/balance");
         assert_eq!(balance.left_minor, 100_000);
     }
@@ -81,7 +81,7 @@ fn a_wrong_clock_is_known_and_allowed_for() {
     use hundi_browser::call::CallKind;
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));
-    // Asha's phone is twenty minutes ahead, and has heard the bank's time once.
+    // Asha's clock is twenty minutes fast, and her phone has received the bank's time once.
     let right = asha.now_ms;
     asha.now_ms += 20 * 60_000;
     asha.say(CallKind::Clock { bank_ms: right }, &[]);

@@ -1,4 +1,5 @@
-//! A page's worker: two files, a clock, and whatever the device says.
+//! Simulated web worker for tests: holds the two log files, a clock and the device's outgoing
+//! frames.
 
 use hundi_browser::call::{Call, CallKind, Reply};
 use hundi_browser::phone::Phone;
@@ -7,22 +8,22 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Seconds after the bank's beginning at which tests begin.
+/// Start time of the tests, in seconds after the test bank's `START`.
 const BEGIN_S: u32 = 100;
 
-/// No two pages draw the same.
+/// Counter that gives each page distinct entropy.
 static PAGES: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Default)]
 pub struct Page {
     phone: Phone,
     pub files: [Vec<u8>; 2],
-    /// The files after every write.
+    /// Snapshots of both files after every write.
     pub past: Vec<[Vec<u8>; 2]>,
     pub now_ms: u64,
     number: u64,
     calls: u64,
-    /// What is for the bank.
+    /// Outgoing frames for the bank.
     pub frames: Vec<Vec<u8>>,
     pub closes: bool,
 }
@@ -43,7 +44,7 @@ impl Page {
         self.say(CallKind::Open { first }, &both)
     }
 
-    /// Carries a call out as a worker does.
+    /// Executes a call and applies its reply, as the web worker would.
     pub fn say(&mut self, what: CallKind, bytes: &[u8]) -> Reply {
         self.calls += 1;
         let entropy = blake3::hash(&[self.number.to_le_bytes(), self.calls.to_le_bytes()].concat());

@@ -1,5 +1,5 @@
-//! What phones of earlier releases have stored opens whole, and goes on. The files are in `testnet/released`; this test
-//! writes them where `KEEP` names a folder.
+//! Compatibility test: wallet logs written by earlier releases still open and can pay. The fixtures
+//! are in `testnet/released`; set `KEEP` to a directory to write new ones there.
 
 use crate::gateway::Gateway;
 use crate::phone::Page;
@@ -7,7 +7,7 @@ use hundi_api::wallet::{Balance, History, Paid, Request};
 use serde_json::{Value, json};
 use std::path::Path;
 
-/// What a phone says of itself.
+/// Returns the phone's balance and history as JSON.
 fn told(page: &mut Page) -> Value {
     let (balance, history): (Balance, History) = (page.get("/v1/balance"), page.get("/v1/history"));
     json!({ "balance": balance, "history": history })
@@ -36,7 +36,7 @@ fn a_stored_phone_opens_as_it_was_and_goes_on() {
         let was = std::fs::read_to_string(release.join("phone.json")).unwrap();
         let was: Value = serde_json::from_str(&was).unwrap();
         let (is, was) = (told(&mut asha), was);
-        // Fields are only ever added.
+        // Newer releases may add fields, so compare only those in the fixture.
         for (field, value) in was["balance"].as_object().unwrap() {
             assert_eq!(&is["balance"][field], value, "{field}");
         }

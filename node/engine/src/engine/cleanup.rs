@@ -1,5 +1,5 @@
-//! Background deletion, one page per call: lapsed grants, expired receipts and guests, and the
-//! authors that a full village evicts.
+//! Incremental cleanup, one batch per call: expired grants, receipts and guest authors, and
+//! evictions from a full village.
 
 use super::Engine;
 use crate::caps::Cap;
@@ -15,7 +15,7 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sort::OrderBy;
 
 impl Engine {
-    /// Applies the retention policy of this node's role.
+    /// Selects the retention policy for this node's role: gateway, village member or neither.
     pub(super) fn update_retention(&mut self) {
         let village = self.links.has_village().then_some(Policy::Village);
         let policy = self.links.filters().then_some(Policy::Gateway).or(village);
@@ -27,7 +27,7 @@ impl Engine {
         self.replica().is_lapsing() || self.retention.has_work()
     }
 
-    /// Does the next page of lapsing, or else of the retention sweep.
+    /// Processes the next batch of grant expiry or, if none is pending, of the retention sweep.
     pub(super) fn clean_up(&mut self, step: &mut Step<'_>) {
         if self.replica().is_lapsing() {
             let changes = self.relay.replica_mut().lapse_page(step);
@@ -49,7 +49,7 @@ impl Engine {
         self.forget(step, guests);
     }
 
-    /// Chooses the authors to evict if a village holds more than `threshold`.
+    /// Selects the authors to evict if this village node holds more than `threshold`.
     pub(super) fn plan_evictions(&mut self, step: &mut Step<'_>, threshold: usize) {
         let replica = self.relay.replica();
         let held = replica.authors().len() - replica.alerts_len();
@@ -65,8 +65,8 @@ impl Engine {
         self.retention.evicting = excess.map(|(_, author)| author).collect();
     }
 
-    /// Evicts the next page. A session may overfill a village up to twice its limit, so that the
-    /// result does not depend on the order of arrival.
+    /// Evicts the next batch of authors. During a sync session a village may grow to twice its
+    /// limit, so that the result does not depend on arrival order.
     pub(super) fn evict(&mut self, step: &mut Step<'_>) {
         self.plan_evictions(step, 2 * VILLAGE_AUTHORS_MAX);
         let page = take_page(&mut self.retention.evicting);
@@ -86,7 +86,8 @@ impl Engine {
         }
     }
 
-    /// The authors that this node needs: itself, its payers, its peers and a box's users.
+    /// Returns the authors that must not be evicted: this device, its payers, its peers and the
+    /// mailbox's users.
     fn pinned(&self) -> BTreeSet<AuthorId> {
         let of_wallet = self.wallet.iter().flat_map(Wallet::authors);
         let of_box = self.post.iter().flat_map(Mailbox::authors);

@@ -11,7 +11,8 @@ use hundi_ledger::id::Hash;
 use hundi_ledger::replica::{Key, Shelf};
 
 impl Engine {
-    /// Takes an instruction about the mesh. Arguments and outputs are those of [`Engine::handle`].
+    /// Applies a mesh policy instruction. The other arguments and the outputs are as for
+    /// [`Engine::handle`]. Does nothing once the store has failed.
     pub fn control(
         &mut self,
         now_ms: u64,
@@ -57,8 +58,12 @@ impl Engine {
         }
     }
 
-    /// The stored items that a gateway's bank may not have processed: all undecided entries and the
-    /// outbox, and the bulletins, which reveal a stale journal. `shelf` as in [`Engine::handle`].
+    /// Returns the keys of the stored items that a gateway should submit to its bank after a
+    /// restart.
+    ///
+    /// These are the undecided entries, the outbox ([`Control::KeepOutbox`]) and the bulletins,
+    /// from which the bank can detect that its journal is stale. `shelf` is as for
+    /// [`Engine::handle`].
     pub fn unsubmitted_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
         let cached = self.replica().cached().map(|(key, _)| key);
         let banks = self.replica().trust().network().definition().banks.iter();
@@ -70,34 +75,38 @@ impl Engine {
         keys
     }
 
-    /// The value of the last [`Control::BankCursor`], which survives a restart.
+    /// Returns the value of the last [`Control::BankCursor`], which survives a restart.
     pub fn bank_cursor(&self) -> Option<&[u8]> {
         self.outbox.cursor()
     }
 
-    /// Whether this node forwards gossip. If not, its driver passes gossiped items on as messages of
-    /// their links, except those of a link that [`Engine::is_foreign`].
+    /// Returns whether this node forwards gossip.
+    ///
+    /// If it does not, the driver should pass each gossiped item in as a message on the link that
+    /// it came from, unless [`Engine::is_foreign`] is true for that link.
     pub fn gossips(&self) -> bool {
         self.links.gossips()
     }
 
-    /// Whether a link's peer has announced another village.
+    /// Returns whether a link's peer has announced a different village from this node's.
     pub fn is_foreign(&self, link: LinkId) -> bool {
         self.links.is_foreign(link)
     }
 
-    /// The digest that this node shares with the neighbours that have nothing new for it.
+    /// Returns the digest to advertise to neighbours. A neighbour with the same digest has nothing
+    /// new in its core for this node.
     pub fn advertised_digest(&self) -> Hash {
         if self.links.has_village() { self.replica().village_digest() } else { self.digest() }
     }
 
-    /// The links with other gateways that await [`Control::ProveGateway`], and the hash to sign for
-    /// each.
+    /// Returns the links to other gateways that await [`Control::ProveGateway`], each with the
+    /// challenge to sign.
     pub fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
         self.links.gateway_challenges()
     }
 
-    /// Why this device needs its uplink at `now` (Unix seconds), if it does.
+    /// Returns the most urgent reason to connect to the bank at `now` (Unix seconds), or `None` if
+    /// there is none.
     pub fn uplink_demand(&self, now: u32) -> Option<UplinkDemand> {
         if self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_sale(now)) {
             return Some(UplinkDemand::Request);
@@ -105,13 +114,17 @@ impl Engine {
         self.links.carrier.demand(now, self.replica(), &self.own_keys())
     }
 
-    /// When the uplink last received a message, in Unix milliseconds. None while it is down, before
-    /// its first session has ended, and during a session.
+    /// Returns when the link to the bank last received a message, in Unix milliseconds, so that the
+    /// driver can close it when idle.
+    ///
+    /// Returns `None` while that link is down, until its first sync session has ended, and during a
+    /// session.
     pub fn uplink_idle_since_ms(&self) -> Option<u64> {
         self.links.uplink_idle_since_ms()
     }
 
-    /// The state of alert sync, carrying and filtering at `now` (Unix seconds).
+    /// Returns the status of alert sync, the data budget and gateway filtering at `now` (Unix
+    /// seconds).
     pub fn mesh_status(&self, now: u32) -> MeshStatus {
         let replica = self.replica();
         let mut status = MeshStatus {
@@ -126,7 +139,7 @@ impl Engine {
         status
     }
 
-    /// The entries and receipts that this device must get to the bank.
+    /// Returns the keys of the entries and receipts that this device must deliver to the bank.
     pub(super) fn own_keys(&self) -> BTreeSet<Key> {
         self.wallet.iter().flat_map(|wallet| wallet.own_keys()).collect()
     }

@@ -12,7 +12,8 @@ use hundi_ledger::replica::{Key, Replica};
 use hundi_ledger::sync::TAG_ITEM;
 
 impl Engine {
-    /// Lets the wallet do something, if there is one.
+    /// Runs `act` on the wallet, then executes the effects that it queued. Returns `None` if there
+    /// is no wallet.
     pub(super) fn with_wallet<T>(
         &mut self,
         step: &mut Step<'_>,
@@ -27,7 +28,7 @@ impl Engine {
         Some(done)
     }
 
-    /// The same for what its owner asks for, and that is refused where there is none.
+    /// Like `with_wallet`, for user commands: fails with `NoKeys` if there is no wallet.
     pub(super) fn ask_wallet<T, E: From<WalletUnavailable>>(
         &mut self,
         step: &mut Step<'_>,
@@ -36,19 +37,19 @@ impl Engine {
         self.with_wallet(step, act).unwrap_or(Err(WalletUnavailable::NoKeys.into()))
     }
 
-    /// Whether an item belongs to this device.
+    /// Returns whether an item belongs to this device's own log or payments.
     pub(super) fn is_own(&self, key: &Key) -> bool {
         self.wallet.as_ref().is_some_and(|wallet| wallet.is_own(key))
     }
 
-    /// Whether an encoded item is an entry that pays this device.
+    /// Returns whether an encoded item is an entry that pays this device.
     pub(super) fn is_paid_by(&mut self, step: &Step<'_>, item: &[u8]) -> bool {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network(), item) else { return false };
         let Some(wallet) = &mut self.wallet else { return false };
         wallet.open_entry(self.relay.replica(), step, &entry).is_some()
     }
 
-    /// Sends this device's card on the links whose peer has proved to be a payee of its open payments.
+    /// Sends this device's name card to `payee`, if a payment to that payee is still open.
     pub(super) fn show_card(&self, step: &mut Step<'_>, payee: AuthorId) {
         if self.wallet.as_ref().is_some_and(|wallet| wallet.is_paying(&payee)) {
             self.send_card(step, payee);
@@ -85,7 +86,7 @@ impl Engine {
             }
             WalletEffect::Answered(id) => {
                 self.tell_boxes_of(step, &id);
-                // The request may have been a bare code, without a name.
+                // The payer may have scanned a request that did not include this device's name.
                 if let Some(payer) = self.wallet.as_ref().and_then(|it| it.accepted_from(&id)) {
                     self.send_card(step, payer);
                 }

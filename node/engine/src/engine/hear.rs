@@ -20,7 +20,8 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sync::Out;
 
 impl Engine {
-    /// A link is up: this device says who it is, begins a session, and offers what its payees have not answered.
+    /// Handles a new link: authenticates this device, starts a sync session and re-offers
+    /// unanswered payments.
     pub(super) fn link_up(
         &mut self,
         step: &mut Step<'_>,
@@ -38,7 +39,7 @@ impl Engine {
             step.send(id, Payload::Message(Message::Prove(prove).encode()));
         }
         self.start_session(step, id);
-        // A box hears of them when it has proved its key.
+        // A village hub gets the offers later, once it has authenticated.
         let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
         for offer in wallet.unanswered_offers(self.relay.replica(), step) {
             step.send(id, Payload::Message(offer));
@@ -86,7 +87,8 @@ impl Engine {
                 self.watch_neighbours(step);
             }
             Some(PeerMessage::Village) => {
-                // No session certifies a guest, or a peer of another village.
+                // Sync sessions do not carry the enrolment grant of a guest or of a device from
+                // another village, so send it directly.
                 if let Some(own) = self.own_author().filter(|_| self.config.prove_links) {
                     step.send(id, Payload::Item(Key::Grant(own, Serial::ENROLMENT)));
                 }
@@ -112,7 +114,8 @@ impl Engine {
         self.choose_offers(step, id);
     }
 
-    /// Tells a session with a gateway or another village what to offer, as soon as it is known to be one.
+    /// Selects what the session offers, as soon as its peer is known to be a gateway or from
+    /// another village.
     fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
         if self.links.awaits_choice(id) {
             self.links.choose(step, self.relay.replica(), id, &self.own_keys());
@@ -124,7 +127,7 @@ impl Engine {
         self.links.watch_neighbours(step, self.relay.replica(), villagers);
     }
 
-    /// Does what follows in a session.
+    /// Executes the outputs of a sync session, in order.
     fn go_on(&mut self, step: &mut Step<'_>, id: LinkId, outs: Vec<Out>) {
         for out in outs {
             match out {
@@ -143,7 +146,8 @@ impl Engine {
         }
     }
 
-    /// The wallet hears what the peer carries, pushes what no session does, and may ask for its next grant.
+    /// Finishes a sync session: records which payments the peer now carries, pushes items that
+    /// sessions omit, and renews the offline limit if due.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
         let (replica, was_met) = (self.relay.replica(), self.links.is_met(id));
         let own_bank = self.own_author().filter(|_| in_sync).map(|own| own.bank);
@@ -175,8 +179,9 @@ impl Engine {
         self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
     }
 
-    /// Pushes what a gateway needs. After its bank's restore, that includes every kept payment, a
-    /// batch per session. The session that follows the last batch confirms their arrival.
+    /// Pushes this device's undelivered items to a gateway. After a bank restore, these include
+    /// every retained payment, one batch per session. The session after the last batch confirms
+    /// delivery.
     fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
         let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
         let mut own: BTreeSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();

@@ -16,35 +16,35 @@ use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
-/// How the engine is.
+/// A snapshot of the engine's state, from [`Engine::status`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {
-    /// Whose device this is; none for a relay.
+    /// This device's identity, or `None` if it has no wallet.
     pub author: Option<AuthorId>,
-    /// Whether the author's key has stopped signing for good.
+    /// Whether the wallet has permanently stopped signing. See [`crate::Event::Stopped`].
     pub stopped: bool,
-    /// Whether a persist has failed.
+    /// Whether a write to the store has failed, which halts the engine.
     pub failed: bool,
-    /// The last persist that was given out, and the last that is durable.
+    /// The numbers of the last write batch issued and of the last one acknowledged as durable.
     pub persists: (u64, u64),
-    /// The digest of the core.
+    /// The digest of the replicated core. See [`Engine::digest`].
     pub digest: Hash,
-    /// Authors known.
+    /// Number of known authors.
     pub authors: usize,
-    /// Entries in the core.
+    /// Number of entries in the replicated core.
     pub entries: usize,
-    /// Entries and receipts in the cache.
+    /// Number of entries and receipts in the best-effort cache.
     pub cached: usize,
-    /// Authors proven to have contradicted themselves.
+    /// The authors against whom a double-spend proof is held.
     pub proven: Vec<AuthorId>,
-    /// Faults of banks kept as evidence.
+    /// Number of stored bank faults. See [`crate::Event::BankFault`].
     pub faults: usize,
-    /// Links that are up.
+    /// Number of open links.
     pub links: usize,
 }
 
 impl Engine {
-    /// The author that this device signs as; none for a relay.
+    /// Returns the identity that this device signs as, or `None` if it has no wallet.
     pub fn own_author(&self) -> Option<AuthorId> {
         self.wallet.as_ref().map(Wallet::author)
     }
@@ -53,28 +53,33 @@ impl Engine {
         self.replica().network()
     }
 
-    /// What is known about an author. `shelf` as in [`Engine::handle`].
+    /// Returns an author's records, reading them from `shelf` if necessary, or `None` if the author
+    /// is unknown.
     pub fn author(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<&Author> {
         self.replica().author(author, &self.view(shelf))
     }
 
-    /// The driver's shelf as this engine reads it: with what has been given out and is not durable
-    /// yet, and without what only the wallet keeps.
+    /// Returns the item store as the engine sees it, for use with [`Engine::replica`].
+    ///
+    /// The view adds writes that are not durable yet to `shelf`. When listing an author's items, it
+    /// omits the entries that only the wallet retains.
     pub fn view<'a>(&'a self, shelf: &'a dyn Shelf) -> impl Shelf + 'a {
         View { network: self.network(), shelf, stored: &self.stored }
     }
 
-    /// The replica: everything that this node knows. Authors are read with [`Engine::author`].
+    /// Returns the replica, which indexes all items that this node holds. Use [`Engine::author`] to
+    /// read one author's records.
     pub fn replica(&self) -> &Replica {
         self.relay.replica()
     }
 
-    /// The digest of the core: equal exactly where the core is equal.
+    /// Returns the digest of the replicated core. Two nodes have equal digests exactly when their
+    /// cores are equal.
     pub fn digest(&self) -> Hash {
         self.replica().digest()
     }
 
-    /// How the engine is.
+    /// Returns a snapshot of the engine's state.
     pub fn status(&self) -> Status {
         Status {
             author: self.own_author(),
@@ -91,8 +96,8 @@ impl Engine {
         }
     }
 
-    /// The keys of everything that this node holds, in the order in which another node can take
-    /// it: what an export to a file writes. `shelf` as in [`Engine::handle`].
+    /// Returns the keys of all items that this node holds, in dependency order, so that another
+    /// node can import them with [`crate::ask::Publish`].
     pub fn keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
         let mut keys = Vec::new();
         let trust = self.replica().trust();
@@ -118,7 +123,8 @@ impl Engine {
         keys
     }
 
-    /// The keys of the undecided entries in the core. `shelf` as in [`Engine::handle`].
+    /// Returns the keys of the entries in the replicated core that their banks have not decided
+    /// yet.
     pub fn undecided_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
         let (replica, view, mut keys) = (self.replica(), self.view(shelf), Vec::new());
         for (id, _) in replica.undecided() {
@@ -128,65 +134,68 @@ impl Engine {
         keys
     }
 
-    /// Whether it is a village's box: then pages link with it by [`crate::LinkKind::Post`].
+    /// Returns whether this node is a village hub (box), which accepts [`crate::LinkKind::Post`]
+    /// links from web wallets.
     pub fn is_box(&self) -> bool {
         self.post.is_some()
     }
 
-    /// Payments that wait at this box for their payees.
+    /// Returns the number of payments waiting in this hub's mailbox for their payees.
     pub fn letters_waiting(&self) -> usize {
         self.post.as_ref().map_or(0, Mailbox::waiting)
     }
 
-    /// The peers, by link.
+    /// Returns the peers of all open links.
     pub fn peers(&self) -> Vec<Peer> {
         self.links.peers(self.replica())
     }
 
-    /// The peer of one link, if it is up.
+    /// Returns the peer of a link, or `None` if the link is not open.
     pub fn peer(&self, link: LinkId) -> Option<Peer> {
         self.links.peer(self.replica(), link)
     }
 
-    /// Whether a payment request of this device waits for a payment at `now` (Unix seconds): not
-    /// expired, and standing or not accepted yet.
+    /// Returns whether a payment request of this device can still be paid at `now` (Unix seconds):
+    /// it is not expired or withdrawn, and is either reusable or unpaid.
     pub fn awaits_payment(&self, request: &RequestId, now: u32) -> bool {
         self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_payment(request, now))
     }
 
-    /// The least amount that pays a request of this device, unless it is paid or withdrawn.
+    /// Returns the amount of a payment request of this device, or zero if the payer chooses the
+    /// amount. Returns `None` if the request is unknown, paid or withdrawn.
     pub fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
         self.wallet.as_ref()?.unpaid_amount(request)
     }
 
-    /// The sequence number of the newest payment of this device that has no answer of its payee yet,
-    /// and may still get one.
+    /// Returns the sequence number of the newest outgoing payment that is still waiting for its
+    /// payee's receipt, if any.
     pub fn awaits_answer(&self) -> Option<u32> {
         self.wallet.as_ref()?.awaits_answer()
     }
 
-    /// What the wallet has at `now` (Unix seconds); none for a relay.
+    /// Returns the wallet's balance at `now` (Unix seconds), or `None` if there is no wallet.
     pub fn balance(&self, now: u32, shelf: &dyn Shelf) -> Option<Balance> {
         Some(self.wallet.as_ref()?.balance(self.replica(), &self.view(shelf), now))
     }
 
-    /// Every entry of the wallet, newest first.
+    /// Returns every entry that the wallet has signed or received, newest first.
     pub fn history(&self, shelf: &dyn Shelf) -> Vec<PaymentView> {
         let wallet = self.wallet.as_ref();
         wallet.map(|wallet| wallet.history(self.replica(), &self.view(shelf))).unwrap_or_default()
     }
 
-    /// One entry of the wallet.
+    /// Returns the history record of the entry `id`, if the wallet has signed or received it.
     pub fn payment(&self, id: &Hash, shelf: &dyn Shelf) -> Option<PaymentView> {
         self.wallet.as_ref()?.payment(self.replica(), &self.view(shelf), id)
     }
 
-    /// The name of an author, as its bank has verified it.
+    /// Returns an author's bank-verified name, if this device knows it.
     pub fn name_of(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<String> {
         self.name_record(author, shelf)?.display_name.as_deref().map(String::from)
     }
 
-    /// The card, or grant of an earlier release, in which an author's bank has signed its name.
+    /// Returns the bank-signed record of an author's name: a name card, or a named grant from an
+    /// earlier release.
     pub fn name_record(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<Signed<Grant>> {
         match &self.wallet {
             Some(wallet) => wallet.name_record(self.replica(), &self.view(shelf), author),
@@ -194,15 +203,16 @@ impl Engine {
         }
     }
 
-    /// The entries that this device keeps although the bank has decided them: its own, and those that pay it, until
-    /// claims end.
+    /// Returns the keys of the sent and received payments that the bank has already decided. The
+    /// wallet retains them until their claim period ends, in case the bank loses them.
     pub fn kept_keys(&self) -> impl Iterator<Item = Key> {
         self.wallet.iter().flat_map(Wallet::kept_keys)
     }
 
-    /// The message that offers a payment of this device to its payee, while that has not answered:
-    /// the first one on a [`crate::LinkKind::Payment`]. It may leave when everything given out before is
-    /// durable.
+    /// Returns the offer message for an outgoing payment, or `None` once its payee has answered.
+    ///
+    /// Send it as the first message on a [`crate::LinkKind::Payment`] link, and only after every
+    /// write issued so far is durable.
     pub fn offer_of(&self, id: &Hash, shelf: &dyn Shelf) -> Option<Vec<u8>> {
         self.wallet.as_ref()?.private_offer_of(self.replica(), &self.view(shelf), id)
     }
@@ -211,11 +221,18 @@ impl Engine {
         self.wallet.as_ref()?.offer_of(self.replica(), shelf, id)
     }
 
-    /// The messages for the other party of a payment, what it needs least often last: of one that this device has
-    /// made the bare offer, then what explains it, while its payee has not answered; of one that it has received its
-    /// receipt, and the bank's word if there is one. The other side publishes the items among them, which begin with
-    /// [`hundi_ledger::sync::TAG_ITEM`], and takes the first message on a link of the kind
-    /// [`crate::LinkKind::Payment`].
+    /// Returns the messages that hand a payment to the other party without a network link, for
+    /// example by QR code. The least often needed come last.
+    ///
+    /// - For an outgoing payment without a receipt: the bare offer, then its supporting records.
+    /// - For an incoming payment: this device's receipt, then the bank's checkpoint if the payment
+    ///   is decided.
+    ///
+    /// Returns `None` if there is nothing to hand over.
+    ///
+    /// The other party publishes the items among the messages, which begin with
+    /// [`hundi_ledger::sync::TAG_ITEM`], and inputs the first message on a
+    /// [`crate::LinkKind::Payment`] link.
     pub fn handover_of(&self, id: &Hash, shelf: &dyn Shelf) -> Option<Vec<Vec<u8>>> {
         self.wallet.as_ref()?.handover_of(self.replica(), &self.view(shelf), id)
     }

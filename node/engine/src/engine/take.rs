@@ -17,12 +17,12 @@ use hundi_ledger::replica::{Change, Key, Status};
 use hundi_ledger::seal::DecryptedBody;
 use hundi_ledger::trust::VerifiedItem;
 
-/// How an entry came, besides its source.
+/// Extra information about an entry that arrived in a payment offer.
 #[derive(Default)]
 pub(super) struct OfferContext {
-    /// Its payer wants an answer on the link.
+    /// Whether the entry came in an offer, so that its payer expects a reply on the link.
     pub(super) offered: bool,
-    /// The header before it.
+    /// The header of the payer's preceding entry.
     pub(super) previous: Option<SignedHeader>,
 }
 
@@ -50,7 +50,7 @@ impl Engine {
         taken.map_or_else(|published| published, Published::from)
     }
 
-    /// Gives the wallet a name, which is neither held nor forwarded.
+    /// Verifies a name card and passes it to the wallet. Cards are never replicated or forwarded.
     fn take_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) -> Published {
         if self.wallet.is_none() {
             return Published::Known;
@@ -64,7 +64,8 @@ impl Engine {
         Published::Known
     }
 
-    /// Takes a bank's record or a proof. Returns what the replica says, or why it was not asked.
+    /// Verifies and applies a bank record or double-spend proof. Returns `Err` if it was dropped
+    /// before reaching the replica.
     fn take_record(
         &mut self,
         step: &mut Step<'_>,
@@ -164,7 +165,8 @@ impl Engine {
         Ok(status)
     }
 
-    /// The wallet gets an entry that pays it, after the relay has what it proves.
+    /// Passes an incoming payment to the wallet, after applying any double-spend proof that it
+    /// reveals.
     fn receive(
         &mut self,
         step: &mut Step<'_>,
@@ -186,8 +188,8 @@ impl Engine {
         });
     }
 
-    /// Applies a verified item, stores what changed, and forwards what is new. Also says whether
-    /// anything is: an entry that is not held may still bring a proof.
+    /// Applies a verified item, persists the changes and forwards new items. The flag says whether
+    /// anything is new: even an entry that is not stored can yield a double-spend proof.
     pub(super) fn apply(
         &mut self,
         step: &mut Step<'_>,
@@ -201,7 +203,7 @@ impl Engine {
             Change::Delete { key: Key::Receipt(_, id) },
         ] = &applied.changes[..]
         {
-            // Neighbours still hold the receipt that made room, and would bring it back.
+            // Tombstone the evicted receipt, or neighbours that still hold it would send it back.
             self.retention.add_tombstones(step, self.relay.replica_mut(), &[*id]);
         }
         let fresh = self.store(step, applied.changes);
@@ -210,12 +212,12 @@ impl Engine {
                 self.links.push_again(author);
             }
             self.retention.note_new(step, self.relay.replica_mut(), &key);
-            // What this very item made the replica drop again is not worth telling.
+            // Skip items that the replica dropped again in the same update.
             if step.has_put(&key) {
                 step.event(Event::ItemNew { key });
                 self.outbox.note_new(step, key, source);
-                // A proof made here has come from nobody: gossip carries the entry that arrived,
-                // and whoever sent that need not have the one that it contradicts.
+                // A proof created here is forwarded as a local item. Gossip spreads only the entry
+                // that arrived, and its sender may lack the conflicting one.
                 let made_here = matches!(key, Key::Proof(_)) && !proof_arrived;
                 self.forward(step, key, if made_here { Source::Local } else { source });
             }
@@ -229,7 +231,8 @@ impl Engine {
         (applied.status, applied.status.is_new() || applied.proven.is_some())
     }
 
-    /// Writes the replica's changes, except deletions of what the wallet keeps. Returns the new keys.
+    /// Persists the replica's changes, except deletions of items that the wallet retains. Returns
+    /// the new keys.
     pub(super) fn store(&self, step: &mut Step<'_>, changes: Vec<Change>) -> Vec<Key> {
         let mut fresh = Vec::new();
         for change in changes {

@@ -1,5 +1,5 @@
-//! Message handling between a web wallet and its village's box. The wallet submits payments and
-//! acknowledges those it has received, and the box passes both to its mailbox.
+//! Message handling between a web wallet and its village hub (box). The wallet submits payments and
+//! acknowledges those it has received, and the hub passes both to its mailbox.
 
 use super::Engine;
 use crate::input::LinkId;
@@ -14,7 +14,7 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::item::Item;
 
 impl Engine {
-    /// Lets the post office do something, if this node is a box.
+    /// Runs `act` on the mailbox, if this node is a village hub.
     pub(super) fn with_post(
         &mut self,
         step: &mut Step<'_>,
@@ -28,7 +28,8 @@ impl Engine {
         }
     }
 
-    /// The first session between a page and a box has ended: each gives the other what has waited for that.
+    /// Sends the messages queued between a web wallet and a hub, once their first sync session has
+    /// ended.
     pub(super) fn village_meets(&mut self, step: &mut Step<'_>, link: LinkId) {
         if self.links.boxes().contains(&link)
             && let Some(wallet) = &self.wallet
@@ -42,12 +43,12 @@ impl Engine {
         }
     }
 
-    /// Whose page is on a link, if a bank vouches for it.
+    /// Returns the identity of the web wallet on a link, if a bank has certified its key.
     pub(super) fn page_at(&self, link: LinkId) -> Option<AuthorId> {
         self.links.proven_peer(self.relay.replica(), link).filter(|_| self.links.is_page(link))
     }
 
-    /// What only a page says to a box.
+    /// Handles a web wallet's request to this hub's mailbox.
     pub(super) fn hear_page(&mut self, step: &mut Step<'_>, link: LinkId, posted: MailboxRequest) {
         match (posted, self.page_at(link)) {
             (MailboxRequest::Payment { payee, offer }, _) => {
@@ -76,7 +77,8 @@ impl Engine {
         }
     }
 
-    /// An offer has come that names no payee. A box has it for whomever it pays; a page stores nothing of other people's.
+    /// Handles a payment offer that names no payee. A hub stores it for whoever it pays. An offer
+    /// from a hub or gateway is ignored unless it pays this device.
     pub(super) fn hear_offer(&mut self, step: &mut Step<'_>, link: LinkId, offer: Offer) {
         if self.links.is_box(link) {
             if let Some(id) = self.wallet.as_mut().and_then(|wallet| wallet.is_payee_of(&offer)) {
@@ -84,7 +86,8 @@ impl Engine {
                 self.tell_boxes_of(step, &id);
             }
         } else if self.links.is_scoped_to_self(link) {
-            // A gateway passes on payments from other banks. The next session asks for the outcome.
+            // Gateways forward payments from other banks. The next sync session fetches the
+            // outcome.
             if self.wallet.as_mut().and_then(|wallet| wallet.is_payee_of(&offer)).is_some() {
                 self.take_offer(step, link, &offer);
                 self.links.answer_soon(step.now_ms, link);
@@ -97,7 +100,8 @@ impl Engine {
         }
     }
 
-    /// Only its payer says whom a payment is for. Of others a box takes what no bank has decided.
+    /// Stores an offered payment in the mailbox. Only the payer may name the payee. An unaddressed
+    /// payment is stored only while the replica holds it as undecided.
     fn keep_letter(
         &mut self,
         step: &mut Step<'_>,
@@ -120,7 +124,7 @@ impl Engine {
         }
     }
 
-    /// Posts a payment of this device at every box around.
+    /// Submits an outgoing payment to every connected village hub.
     pub(super) fn post_at_boxes(&mut self, step: &mut Step<'_>, id: &Hash) {
         for link in self.links.boxes() {
             let post = self.wallet.as_ref().map(|it| it.post(self.relay.replica(), step, id));
@@ -128,7 +132,7 @@ impl Engine {
         }
     }
 
-    /// Tells them that this device has taken a payment, if it has.
+    /// Acknowledges an incoming payment to every connected hub, unless it still awaits a verdict.
     pub(super) fn tell_boxes_of(&mut self, step: &mut Step<'_>, id: &Hash) {
         let Some(said) = self.wallet.as_ref().and_then(|wallet| wallet.answered(id)) else {
             return;

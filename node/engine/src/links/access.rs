@@ -1,9 +1,9 @@
-//! Read control at a gateway: which records each peer may receive.
+//! Read access control at a gateway: which records each peer may receive.
 //!
-//! Anybody gets certificates, bulletins, live alerts and the records of the key that it proved. A
-//! peer *follows* further authors: for a day, one whose entry it has handed in, or, if it
-//! is a customer or a village box, one whose key it names. A scope is only the peer's claim, so
-//! every outgoing item is checked here.
+//! Any peer gets certificates, bulletins, live alerts and the records of its own authenticated key.
+//! A peer can also *follow* (subscribe to) other authors: for a day by submitting one of their
+//! entries or, if it is a customer or a village hub, by naming their keys. A peer's sync scope is
+//! only its own claim, so every outgoing item is checked here.
 
 use super::{Link, Links};
 use crate::caps::Cap;
@@ -23,23 +23,23 @@ use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Replica};
 use hundi_ledger::sync::Filter;
 
-/// How much of an author a peer follows.
+/// The level of a peer's subscription to an author.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Follow {
     Grants,
-    /// Grants, and checkpoints from now on.
+    /// Grants, and future checkpoints.
     Outcomes,
-    /// As `Outcomes`, and the peer has been sent the current checkpoint.
+    /// Like `Outcomes`, but the current checkpoint has already been sent.
     Answered,
 }
 
 impl Link {
-    /// Whether the driver or a proof vouches that the peer may have all records.
+    /// Returns whether the peer may read all records, as a listed peer or an authenticated gateway.
     pub(super) fn is_trusted(&self) -> bool {
         matches!(self.role, Some(LinkRole::Listed | LinkRole::Gateway(_)))
     }
 
-    /// Whether the peer has shown itself to be an earlier release that keeps everything.
+    /// Returns whether the peer runs an earlier release and replicates all authors.
     pub(super) fn is_earlier_full_node(&self) -> bool {
         self.peer.is_some_and(|peer| !peer.is_current && !peer.is_scoped)
     }
@@ -50,7 +50,7 @@ impl Links {
         self.gateway = Some((bank, full_sync));
     }
 
-    /// Whether this node is a gateway that filters its peers.
+    /// Returns whether this node is a gateway that filters what its peers receive.
     pub(crate) fn filters(&self) -> bool {
         self.gateway.is_some()
     }
@@ -76,7 +76,7 @@ impl Links {
         self.answer_watches(step, replica, id);
     }
 
-    /// The session filter for a link; none if its peer gets all records.
+    /// Returns the sync filter for a link, or `None` if its peer gets all records.
     pub(super) fn session_filter(&self, replica: &Replica, id: LinkId) -> Option<Filter> {
         let (link, (_, full_sync)) = (self.links.get(&id)?, self.gateway?);
         if link.is_trusted() || link.initiator && !self.is_filtered(replica, id) {
@@ -111,7 +111,7 @@ impl Links {
         !link.is_trusted() && !is_exempt()
     }
 
-    /// Whether the peer of a link may receive an item.
+    /// Returns whether a link's peer may receive an item.
     pub(super) fn may_read(&self, replica: &Replica, id: LinkId, key: &Key) -> bool {
         let (Some(link), Some(author)) = (self.links.get(&id), key.author()) else { return true };
         let follow = || link.follows.get(&author).copied();
@@ -126,7 +126,8 @@ impl Links {
         !self.filters() || concerns() || !self.is_filtered(replica, id)
     }
 
-    /// Raises how much of an author a link follows. Returns the level before, or `Err` at a limit.
+    /// Subscribes a link to an author, or raises the subscription's level. Returns the previous
+    /// level, or `Err` at a limit.
     pub(super) fn follow(
         &mut self,
         step: &mut Step<'_>,
@@ -152,13 +153,13 @@ impl Links {
         Ok(before)
     }
 
-    /// The bank whose filtering gateway this node is.
+    /// Returns the bank, if this node is a filtering gateway.
     pub(crate) fn gateway_bank(&self) -> Option<BankNumber> {
         self.gateway.map(|(bank, _)| bank)
     }
 
-    /// Stops following the authors that a link has not handed in for a day. Otherwise a box that
-    /// stays connected would keep every visitor in its village.
+    /// Ends a link's subscriptions to authors whose entries it has not submitted for a day.
+    /// Otherwise a permanently connected hub would keep every visitor in its village.
     pub(super) fn expire_follows(&mut self, now: u32, id: LinkId) {
         let Some(link) = self.links.get_mut(&id) else { return };
         let expired = link.handed_in.extract_if(.., |_, at| at.abs_diff(now) > FOLLOWED_S);
@@ -167,8 +168,8 @@ impl Links {
         expired.into_iter().for_each(|author| _ = self.links.followers.remove(&(author, id)));
     }
 
-    /// Answers a peer that has handed in a genuine entry with its author's newer grants and, once
-    /// the entry is decided, its checkpoint.
+    /// Replies to a peer that submitted a valid entry with the author's newer grants and, if the
+    /// entry is decided, the author's checkpoint.
     pub(crate) fn handed_in(
         &mut self,
         step: &mut Step<'_>,
@@ -186,7 +187,7 @@ impl Links {
             return;
         }
         let level = if is_undecided { Follow::Outcomes } else { Follow::Answered };
-        // At a limit the peer still gets this answer, but no later ones.
+        // At the subscription limit the peer still gets this reply, but no later updates.
         let before = self.follow(step, id, author, level).unwrap_or_default();
         let mut keys = Vec::new();
         if before.is_none() {
@@ -198,7 +199,7 @@ impl Links {
         keys.into_iter().for_each(|key| step.send(id, Payload::Item(key)));
     }
 
-    /// Takes a request for other keys' grants. It waits if the peer may not make it yet.
+    /// Handles a subscription to other authors' grants. It is queued until the peer is authorised.
     pub(super) fn watch(
         &mut self,
         step: &mut Step<'_>,
@@ -240,7 +241,8 @@ impl Links {
                 true => status.earlier_peers_filtered += usize::from(link.is_earlier_full_node()),
                 false => status.full_sync_peers += 1,
             }
-            // A box of an earlier release cannot ask, and looks like any other full node.
+            // A hub of an earlier release cannot subscribe to grants, so it looks like any other
+            // full node.
             let may_be_box = !link.watches.is_empty() || link.is_earlier_full_node();
             let is_unknown =
                 |key: &AuthorId| may_be_box && link.role.is_none() && !replica.is_certified(key);
@@ -249,8 +251,9 @@ impl Links {
     }
 }
 
-/// Whether handing in an entry entitles a peer to its author's outcomes. An enrolment grant never
-/// lapses, so an entry under it must be undecided, recent, or still named by the checkpoint.
+/// Returns whether submitting an entry entitles a peer to its author's payment outcomes. An
+/// enrolment grant never expires, so an entry under it must also be undecided, recent, or still
+/// listed in the checkpoint.
 pub(crate) fn entitles(
     replica: &Replica,
     known: &Author,
@@ -267,7 +270,8 @@ pub(crate) fn entitles(
         && (header.serial != Serial::ENROLMENT || is_undecided || is_recent || is_named())
 }
 
-/// An author's unexpired grants above the serial `held`; all of them if none is held.
+/// Returns the keys of an author's unexpired grants with a serial above `held`, or all of them if
+/// `held` is `None`.
 pub(crate) fn newer_grants(replica: &Replica, known: &Author, held: Option<Serial>) -> Vec<Key> {
     let grants = known.grants().filter(|grant| {
         Some(grant.serial) > held && replica.bank_time(grant.author.bank) <= grant.expiry

@@ -1,12 +1,12 @@
 //! The village boundary: which records a node exchanges with a neighbour.
 //!
-//! Nodes of the same named village reconcile its members. Nodes of different villages exchange only
-//! alerts and the undecided payments that they signed or received, whose authors thereby join the
-//! other village. Two nodes without a village, and any node with an earlier release, reconcile
+//! Nodes of the same village sync the records of its members. Nodes of different villages exchange
+//! only alerts and the undecided payments that they signed or received, whose authors thereby join
+//! the other village. Two nodes without a village, or any node and an earlier release, sync
 //! everything.
 //!
-//! A responder that needs the initiator's village ignores its opening and sends its own id. The
-//! initiator answers with its id, and opens the session again.
+//! A responder that needs the initiator's village ignores the session's opening message and sends
+//! its own village id. The initiator replies with its id and opens the session again.
 
 use super::carrier::payers;
 use super::{Link, Links};
@@ -24,15 +24,15 @@ use hundi_ledger::replica::range::Range;
 use hundi_ledger::replica::{Key, Replica};
 use hundi_ledger::sync::{CACHE_OFFERS_MAX, Terms, VillageHint};
 
-/// The id of nodes without a village.
+/// The village id of nodes without a village.
 pub(super) const UNASSIGNED: [u8; 8] = [0; 8];
 
-/// Where a link's peer stands to this node's village.
+/// How a peer's village relates to this node's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// Villages do not apply.
+    /// The village boundary does not apply to this link.
     Open,
-    /// The peer has not answered yet.
+    /// The peer has not announced its village yet.
     Unknown,
     Same,
     Foreign,
@@ -41,12 +41,12 @@ pub(super) enum Relation {
 /// The village state of one link.
 #[derive(Debug, Default)]
 pub(super) struct PeerVillage {
-    /// Whether the peer knows [`Message::Village`].
+    /// Whether the peer's release supports [`Message::Village`].
     is_supported: bool,
     id: Option<[u8; 8]>,
-    /// Whether the peer has been sent this node's current id.
+    /// Whether this node's current village id has been sent to the peer.
     is_told: bool,
-    /// Guests' records that were sent since the last session ended.
+    /// Records of guest authors that were sent since the last sync session ended.
     sent: BTreeSet<Key>,
 }
 
@@ -55,12 +55,13 @@ impl Links {
         self.village != UNASSIGNED
     }
 
-    /// Whether this node publishes and forwards by gossip, which would ignore the boundary.
+    /// Returns whether this node uses gossip. Gateways and village nodes do not, because gossip
+    /// would bypass their filters.
     pub(crate) fn gossips(&self) -> bool {
         !self.filters() && !self.has_village()
     }
 
-    /// Whether gossip reaches a link's peer, so that items need no push.
+    /// Returns whether gossip reaches a link's peer, so that items need not be pushed.
     pub(super) fn is_gossiped(&self, link: &Link) -> bool {
         link.kind == LinkKind::Gossip && self.gossips() && self.relation(link) == Relation::Open
     }
@@ -84,7 +85,7 @@ impl Links {
         }
     }
 
-    /// Moves this node to a village, and renegotiates its links.
+    /// Moves this node to a village, and restarts the sync sessions that this affects.
     pub(crate) fn set_village(&mut self, step: &mut Step<'_>, village: Option<[u8; 8]>) {
         let village = village.filter(|_| !self.is_earlier_release).unwrap_or(UNASSIGNED);
         if core::mem::replace(&mut self.village, village) == village {
@@ -108,8 +109,8 @@ impl Links {
         }
     }
 
-    /// Asks for the peer's village if a session depends on it. Returns whether the opening must be
-    /// ignored.
+    /// Requests the peer's village if the sync session depends on it. Returns whether the opening
+    /// message must be ignored.
     pub(super) fn defers_opening(
         &mut self,
         step: &mut Step<'_>,
@@ -129,7 +130,8 @@ impl Links {
         defers
     }
 
-    /// Takes a peer's village. Returns false if the link has no use for one.
+    /// Records the village that a peer announced. Returns false if villages do not apply to the
+    /// link.
     pub(super) fn hear_village(
         &mut self,
         step: &mut Step<'_>,
@@ -140,7 +142,7 @@ impl Links {
         let applies = self.links.get(&id).is_some_and(|link| self.has_boundary(link));
         let Some(link) = self.links.get_mut(&id).filter(|_| applies) else { return false };
         link.end_session();
-        // Opening a session costs a pass over the core.
+        // Charge the peer for the restart, because opening a session scans the whole core.
         link.looks.spend(replica.core_len() as u64);
         (link.village.is_supported, link.village.id) = (true, Some(village));
         self.tell_village(step, id);
@@ -157,7 +159,7 @@ impl Links {
         }
     }
 
-    /// Whether a new item is pushed on a link.
+    /// Returns whether the village boundary allows a new item to be pushed on a link.
     pub(super) fn may_cross(
         &self,
         replica: &Replica,
@@ -175,8 +177,8 @@ impl Links {
         }
     }
 
-    /// Chooses what a session offers to another village: this device's undecided payments with their
-    /// receipts, and the peer's own records.
+    /// Selects what a sync session offers to another village: this device's undecided payments with
+    /// their receipts, and the peer's own records.
     pub(super) fn choose_for_foreign(
         &mut self,
         step: &mut Step<'_>,
@@ -192,7 +194,8 @@ impl Links {
         if undecided.next().is_some() {
             step.reached(Cap::ForeignPayers);
         }
-        // Offering a guest's records would fetch its grants, and make every passer-by a member.
+        // Offering a guest's records would fetch its grants, and make every passer-by a village
+        // member.
         let peer = link.proven.filter(|peer| replica.is_member(peer));
         let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();
         let cached =
@@ -204,8 +207,8 @@ impl Links {
         link.carrying.chosen = Some(chosen);
     }
 
-    /// Ends a session's village state. Returns the authors that another village now holds as this
-    /// node does.
+    /// Resets a link's village state after a sync session. Returns the ranges of the authors that
+    /// are now in sync with a peer from another village.
     pub(super) fn finish_crossing(
         &mut self,
         now: u32,
@@ -215,7 +218,8 @@ impl Links {
         let (is_foreign, has_village) = (self.is_foreign(id), self.has_village());
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.village.sent.clear();
-        // Asking the bank for a visitor's grants would keep it in the village.
+        // A visitor is not recorded as a neighbour, because fetching its grants would keep it in
+        // the village.
         if let Some(peer) = link.proven.filter(|_| has_village && !is_foreign && !link.is_box()) {
             self.neighbours.met(now, peer);
         }
@@ -224,7 +228,8 @@ impl Links {
         unchanged.map(|(author, _)| replica.range_of(Some(author))).collect()
     }
 
-    /// Sends the enrolment grant that a receipt needs, where no session reconciles its signer.
+    /// Sends the enrolment grant needed to verify a receipt, if sync sessions on this link do not
+    /// cover its signer.
     pub(super) fn introduce_signer(
         &mut self,
         step: &mut Step<'_>,
@@ -242,8 +247,8 @@ impl Links {
         }
     }
 
-    /// Answers an entry whose author remains a guest with the records that decide it. Otherwise the
-    /// sender would keep a member that this node never has.
+    /// Replies to an entry by a guest author with the checkpoint and proof that decide it.
+    /// Otherwise the sender would keep the author as a village member while this node does not.
     pub(crate) fn answer_guest_entry(
         &mut self,
         step: &mut Step<'_>,

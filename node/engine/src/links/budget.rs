@@ -6,8 +6,8 @@ use crate::limits::{
     STRANGER_ITEMS_MAX,
 };
 
-/// How many authors a peer has had this node look at: every comparison walks over a part of what is
-/// held, and it is the peer that asks for it.
+/// Rate limit on the authors that a peer makes this node scan. Every sync comparison iterates over
+/// part of the replica, at the peer's request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ComparisonBudget {
     spent: u64,
@@ -23,7 +23,8 @@ impl ComparisonBudget {
         self.spent = self.spent.saturating_add(looks);
     }
 
-    /// What is left of so many `scans` of the whole core in a minute, with `core` authors held.
+    /// Returns the remaining budget in authors, given an allowance of `scans` full scans per minute
+    /// and a core of `core` authors.
     pub(crate) fn left(&mut self, now_ms: u64, scans: u64, core: u64) -> u64 {
         let per_minute = scans.saturating_mul(core.max(SCAN_AUTHORS_MIN));
         let earned = now_ms.saturating_sub(self.since_ms).saturating_mul(per_minute) / 60_000;
@@ -35,7 +36,7 @@ impl ComparisonBudget {
     }
 }
 
-/// Others' items that a peer may get before it has proved a certified key.
+/// Token bucket for the third-party items sent to a peer without a certified key.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct UncertifiedPeerBudget {
     left: u32,
@@ -47,7 +48,7 @@ impl UncertifiedPeerBudget {
         Self { left: STRANGER_ITEMS_MAX, since_ms: now_ms }
     }
 
-    /// Takes one; false if there is none.
+    /// Takes one token. Returns false if the bucket is empty.
     pub(crate) fn spend(&mut self, now_ms: u64) -> bool {
         let earned = now_ms.saturating_sub(self.since_ms) / STRANGER_ITEM_MS;
         if earned > 0 {
@@ -61,7 +62,7 @@ impl UncertifiedPeerBudget {
     }
 }
 
-/// Points of misbehaviour.
+/// A count of protocol violations that decays over time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Misbehaviour {
     points: u32,
@@ -73,7 +74,7 @@ impl Misbehaviour {
         Self { points: 0, forgiven_ms: now_ms }
     }
 
-    /// Counts one point; returns whether the link is to be closed.
+    /// Records a violation. Returns whether the link must be closed.
     pub(crate) fn count(&mut self, now_ms: u64) -> bool {
         let forgiven = now_ms.saturating_sub(self.forgiven_ms) / MISBEHAVIOUR_FORGIVEN_MS;
         if forgiven > 0 {

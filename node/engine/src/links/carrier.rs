@@ -1,7 +1,8 @@
-//! The data budget for other people's payments, and the choice of which to carry within it.
+//! The mobile data budget for other people's payments, and the choice of which to upload within it.
 //!
-//! Entries that this device signed or received always go. Others go by whole authors, at random and
-//! weighted by how long they have waited here. Nothing that a payer signs affects the choice.
+//! Entries that this device signed or received are always uploaded. Others are selected per author,
+//! at random, weighted by how long they have waited here. Nothing that a payer signs affects the
+//! choice.
 
 use crate::caps::Cap;
 use crate::control::UplinkDemand;
@@ -18,7 +19,7 @@ use hundi_ledger::sort::OrderBy;
 
 const DAY_S: u32 = 24 * 3_600;
 
-/// The part of the budget that was used on one day.
+/// The data budget used on one day.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Usage {
     /// Days since 1970, in UTC.
@@ -26,17 +27,18 @@ pub(crate) struct Usage {
     bytes: u32,
 }
 
-/// An author with undecided entries.
+/// Upload state of an author with undecided entries.
 #[derive(Clone, Copy, Debug)]
 struct Pending {
-    /// When this device first considered it, in Unix seconds.
+    /// When this device first considered the author for upload, in Unix seconds.
     since: u32,
-    /// Its state when the uplink last offered it, and the time of that offer.
+    /// The author's state hash when it was last offered to the bank, and the time of that offer.
     offered: Option<(Hash, u32)>,
 }
 
 impl Pending {
-    /// Whether to offer it: it has changed, or the pause has passed, which doubles with each offer.
+    /// Returns whether to offer the author again: its state has changed, or the exponential backoff
+    /// has elapsed.
     fn is_due(&self, state: &Hash, now: u32) -> bool {
         self.offered.is_none_or(|(offered, at)| {
             let pause = at.abs_diff(self.since).clamp(CARRY_RETRY_S.0, CARRY_RETRY_S.1);
@@ -47,13 +49,13 @@ impl Pending {
 
 #[derive(Debug, Default)]
 pub(crate) struct Carrier {
-    /// Bytes a day; none on an unmetered network.
+    /// Daily budget in bytes, or `None` on an unmetered network.
     budget: Option<u32>,
     pub(crate) usage: Usage,
     /// Bytes spent on each author on the day of `usage`.
     spent: BTreeMap<AuthorId, u32>,
     pending: BTreeMap<AuthorId, Pending>,
-    /// Other people's cached items that the bank has been given.
+    /// Other people's cached items that were already offered to the bank.
     pub(super) reported: BTreeSet<Key>,
 }
 
@@ -70,7 +72,7 @@ impl Carrier {
         if self.usage.day == now / DAY_S { self.usage.bytes } else { 0 }
     }
 
-    /// How many other payers have entries to offer for which the budget has no room.
+    /// Returns the number of other payers whose entries are due for upload but exceed the budget.
     pub(crate) fn waiting(&self, now: u32, replica: &Replica, own: &BTreeSet<Key>) -> usize {
         if !self.is_metered() {
             return 0;
@@ -79,7 +81,7 @@ impl Carrier {
         self.due(now, replica).filter(|it| !own.contains(it) && !self.fits(now, it)).count()
     }
 
-    /// The authors whose entries the uplink should offer now.
+    /// Returns the authors whose entries are due to be offered to the bank.
     fn due<'a>(&'a self, now: u32, replica: &'a Replica) -> impl Iterator<Item = &'a AuthorId> {
         let due = replica.undecided().filter(move |(author, state)| {
             self.pending.get(*author).is_none_or(|pending| pending.is_due(state, now))
@@ -95,8 +97,8 @@ impl Carrier {
         self.budget.map_or(u32::MAX, |budget| budget.saturating_sub(self.used(now)))
     }
 
-    /// How many of other people's cached items to offer. Most receipts are long settled, so they
-    /// may use only the first half of the budget.
+    /// Returns how many of other people's cached items to offer. Most are receipts of long-settled
+    /// payments, so they may use only the first half of the budget.
     pub(super) fn cached_items_max(&self, now: u32) -> usize {
         let room = self.room(now).saturating_sub(self.budget.unwrap_or(0) / 2);
         (room / RECEIPT_ESTIMATE_BYTES) as usize
@@ -120,7 +122,8 @@ impl Carrier {
         self.usage = Usage { day: now / DAY_S, bytes: self.used(now).saturating_add(bytes) };
     }
 
-    /// Pays for sending another person's item. Returns false if the budget has no room for it.
+    /// Charges the budget for uploading another person's item. Returns false if it would exceed the
+    /// daily or per-author limit.
     pub(super) fn spend(&mut self, now: u32, key: &Key, bytes: u32) -> bool {
         let author = key.author().filter(|_| matches!(key, Key::Entry(..)) && self.is_metered());
         if self.room(now) < bytes || author.is_some_and(|it| !self.has_share(now, &it)) {
@@ -134,8 +137,8 @@ impl Carrier {
         true
     }
 
-    /// Pays for asking about a neighbour, and opens its account for the answer. Returns false if
-    /// the budget has no room.
+    /// Charges the budget for requesting a neighbour's grants, and marks the response as
+    /// chargeable. Returns false if the budget has no room.
     pub(super) fn watch(&mut self, now: u32, neighbour: AuthorId, bytes: u32) -> bool {
         let has_room = self.room(now) >= CARRY_ESTIMATE_BYTES;
         if has_room {
@@ -145,7 +148,8 @@ impl Carrier {
         has_room
     }
 
-    /// Pays for a record of an author that was carried or asked about today.
+    /// Charges the budget for a record, if its author's entries were uploaded or its grants
+    /// requested today.
     pub(super) fn charge_for(&mut self, now: u32, author: &AuthorId, bytes: u32) {
         if self.spent_on(now, author).is_some() {
             self.charge(now, bytes);
@@ -166,8 +170,8 @@ impl Carrier {
         demands.min()
     }
 
-    /// Chooses up to `count` of the `undecided` authors for a session on the uplink, and returns
-    /// them with their states. `is_on_link` says whether the link has already offered a state.
+    /// Selects up to `count` of the `undecided` authors to offer to the bank, and returns them with
+    /// their state hashes. `is_on_link` says whether this link has already offered a state.
     pub(super) fn choose(
         &mut self,
         step: &mut Step<'_>,
@@ -183,7 +187,7 @@ impl Carrier {
             let mut pending =
                 before.remove(&author).unwrap_or(Pending { since: now, offered: None });
             if is_on_link(&author, &state) {
-                // The link follows this author, so the answer comes by itself.
+                // The link is subscribed to this author, so the gateway will push the outcome.
                 pending.offered = Some((state, now));
             } else if own.contains(&author) {
                 chosen.push((author, state));
@@ -202,7 +206,7 @@ impl Carrier {
         others.retain(|(_, author, _)| self.has_share(now, author));
         others.order_by(|(rank, ..)| *rank);
         others.truncate((self.room(now) / CARRY_ESTIMATE_BYTES) as usize);
-        // A budget of zero is the owner's choice, and no limit that was reached.
+        // A zero budget is the owner's choice, so it is not counted as a limit reached.
         if others.len() < due && self.budget > Some(0) {
             step.reached(Cap::CarryBudget);
         }
@@ -211,7 +215,7 @@ impl Carrier {
         chosen
     }
 
-    /// Records that a session on the uplink has offered an author.
+    /// Records that a sync session has offered an author's entries to the bank.
     pub(super) fn offered(&mut self, now: u32, author: &AuthorId, state: Hash) {
         if let Some(pending) = self.pending.get_mut(author) {
             pending.offered = Some((state, now));
@@ -219,7 +223,7 @@ impl Carrier {
     }
 }
 
-/// The authors of the entries among `keys`.
+/// Returns the authors of the entries among `keys`.
 pub(super) fn payers(keys: &BTreeSet<Key>) -> BTreeSet<AuthorId> {
     let entries = keys.iter().filter(|key| matches!(key, Key::Entry(..)));
     entries.filter_map(Key::author).collect()

@@ -18,17 +18,17 @@ use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
 
-/// All links of a node.
+/// All open links, split into the fully served front set and the crowd.
 #[derive(Default)]
 pub(super) struct LinkTable {
-    /// All of them, but at a gateway with many phones.
+    /// The fully served links. Only a gateway has any others.
     pub(super) front: BTreeMap<LinkId, Link>,
     crowd: BTreeMap<LinkId, Link>,
-    /// Whose keys were proved in the crowd.
+    /// Index of the crowd's links by authenticated key.
     keys: BTreeSet<(AuthorId, LinkId)>,
-    /// Who of the crowd goes first: it has no certified key, or a newer link.
+    /// Crowd links to evict first: those without a certified key, or whose key has a newer link.
     strangers: BTreeSet<LinkId>,
-    /// The authors that each link follows.
+    /// Index of links by the authors that they subscribe to.
     pub(super) followers: BTreeSet<(AuthorId, LinkId)>,
 }
 
@@ -58,20 +58,20 @@ impl LinkTable {
         Some(link)
     }
 
-    /// Removes a link for good.
+    /// Removes a link and its subscriptions.
     pub(super) fn close(&mut self, id: &LinkId) {
         for author in self.remove(id).iter().flat_map(|link| link.follows.keys()) {
             self.followers.remove(&(*author, *id));
         }
     }
 
-    /// The links whose peer has proved this key.
+    /// Returns the links that are authenticated as `author`.
     pub(super) fn proved_by(&self, author: AuthorId) -> Vec<LinkId> {
         let front = self.front.iter().filter(|(_, link)| link.proven == Some(author));
         front.map(|(id, _)| *id).chain(self.of(author)).collect()
     }
 
-    /// Who of the crowd is to hear of an item at once.
+    /// Returns the crowd links to which a new item must be pushed.
     pub(super) fn concerned(&self, key: &Key) -> Vec<LinkId> {
         match key {
             Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => {
@@ -85,7 +85,8 @@ impl LinkTable {
         }
     }
 
-    /// The links in front, and the `count` of the crowd that most recently connected or delivered.
+    /// Returns all front links, and the `count` crowd links that most recently connected or
+    /// delivered a new item.
     pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
         let mut crowd: Vec<_> =
             self.crowd.iter().map(|(id, link)| (Reverse(link.useful), *id)).collect();
@@ -108,14 +109,15 @@ fn links_of(
 }
 
 impl Links {
-    /// Has the phone step back into the crowd that was of no use for longest, and one of a full crowd go. False if no phone is in front.
+    /// Demotes the least recently useful phone to the crowd, evicting a crowd link if necessary.
+    /// Returns false if no phone can be demoted.
     pub(super) fn step_back(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
         let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
         let last = phones.min_by_key(|(_, link)| link.useful).map(|(id, _)| *id);
         last.is_some_and(|id| self.crowd_max > 0 && self.join_crowd(step, replica, id))
     }
 
-    /// Whether a link is with a customer's phone that syncs only its own records.
+    /// Returns whether the peer is a customer's phone that syncs only its own records.
     pub(super) fn is_passive(&self, replica: &Replica, id: LinkId) -> bool {
         let is_scoped = |link: &Link| {
             link.kind == LinkKind::Bank && link.peer.is_some_and(|peer| peer.is_scoped)
@@ -125,7 +127,7 @@ impl Links {
             && self.honest_peer(replica, id).is_some()
     }
 
-    /// Moves such a link to the crowd, while that has room.
+    /// Demotes a phone that syncs only its own records, if the crowd has room.
     pub(super) fn demote_if_passive(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         if self.links.front.contains_key(&id)
             && self.links.crowd.len() < self.crowd_max
@@ -151,13 +153,14 @@ impl Links {
         true
     }
 
-    /// Has one go if they are too many.
+    /// Closes crowd links until the crowd is within its limits.
     fn thin_out(&mut self, step: &mut Step<'_>, replica: &Replica) {
         while self.links.crowd.len() > self.crowd_max
             || self.links.strangers.len() > CROWD_STRANGERS_MAX
         {
             let stranger = self.links.strangers.pop_first();
-            // It may have been certified since, or its other link be gone.
+            // The peer may have been certified since its demotion, or its duplicate link may have
+            // closed.
             let is_only = |author| self.links.of(author).nth(1).is_none();
             if stranger.is_some_and(|id| self.honest_peer(replica, id).is_some_and(is_only)) {
                 continue;
@@ -171,7 +174,8 @@ impl Links {
         }
     }
 
-    /// Puts back a link that was taken out. One of the crowd changes places with whoever in front was of use less lately.
+    /// Reinserts a removed link into the front set. If that overflows, the least recently useful
+    /// phone is demoted.
     pub(super) fn put_in_front(
         &mut self,
         step: &mut Step<'_>,

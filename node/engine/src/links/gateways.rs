@@ -1,6 +1,6 @@
-//! Links between gateways: proof of the settle key, and routing of payments between banks.
+//! Links between gateways: authentication by settlement key, and routing of interbank payments.
 //!
-//! Only the payer's bank can read whom an entry pays. Its gateway therefore addresses the payment
+//! Only the payer's bank can decrypt an entry's payee. Its gateway therefore addresses the payment
 //! to the payee's gateway, which passes it to the payee's devices.
 
 use super::access::Follow;
@@ -22,7 +22,7 @@ use hundi_ledger::sign;
 
 impl Links {
     pub(crate) fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
-        // After the first session, the peer holds the certificate.
+        // Wait for the first sync session, which gives the peer the certificate.
         let is_due = |link: &Link| {
             link.peer.is_some_and(|peer| peer.is_gateway)
                 && link.kind != LinkKind::Bank
@@ -53,8 +53,8 @@ impl Links {
         }
     }
 
-    /// Takes a peer's proof of a settle key. Returns false if the signature is wrong. A key that is
-    /// unknown or has been replaced proves nothing.
+    /// Verifies a peer's proof of a bank's settlement key. Returns false if the signature is
+    /// invalid. A proof with an unknown or replaced key is ignored.
     pub(super) fn take_gateway_proof(
         &mut self,
         step: &mut Step<'_>,
@@ -78,7 +78,8 @@ impl Links {
         is_valid
     }
 
-    /// Sends a payment of this bank's customer to its payee and to the payee's gateways.
+    /// Sends a payment to its payee and to the gateways of the payee's bank, or queues it if none
+    /// is connected.
     pub(crate) fn address(
         &mut self,
         step: &mut Step<'_>,
@@ -103,11 +104,12 @@ impl Links {
         }
     }
 
-    /// Sends the payments that have waited for a link's peer: their payee, or its bank's gateway.
+    /// Sends the payments queued for a link's peer, which is their payee or a gateway of the
+    /// payee's bank.
     pub(super) fn deliver_queued(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         let Some(link) = self.links.get(&id) else { return };
         let payees = match (link.role, link.proven) {
-            // A gateway accepts them only after this one's proof.
+            // The other gateway accepts payments only after this one has authenticated.
             (Some(LinkRole::Gateway(bank)), _) if link.is_gateway_proved => {
                 let bound = |byte| AuthorId { bank, key: PublicKey([byte; 32]) };
                 bound(0)..=bound(u8::MAX)
@@ -120,15 +122,15 @@ impl Links {
         }
     }
 
-    /// Offers a payment on its payee's links, which then follow the payer until they close.
-    /// Returns whether there were any.
+    /// Offers a payment on its payee's links, and subscribes them to the payer's outcomes. Returns
+    /// whether the payee is connected.
     pub(super) fn deliver(&mut self, step: &mut Step<'_>, payee: AuthorId, offer: &Offer) -> bool {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else {
             return false;
         };
         let links = self.links.proved_by(payee);
         for &id in &links {
-            // At a limit the payee learns the outcome when it hands the entry in.
+            // At the subscription limit, the payee learns the outcome when it submits the entry.
             let _ = self.follow(step, id, entry.header().author, Follow::Outcomes);
             self.say(step, id, &Message::Offer(offer.clone()));
         }
@@ -136,7 +138,7 @@ impl Links {
     }
 
     /// Offers another bank's payment to the connected customers if it came from a gateway of an
-    /// earlier release, which does not say whom it pays.
+    /// earlier release, which does not name the payee.
     pub(crate) fn deliver_unaddressed(
         &mut self,
         step: &mut Step<'_>,

@@ -19,48 +19,52 @@ pub(crate) struct Link {
     pub(super) handshake_hash: [u8; 32],
     pub(super) initiator: bool,
     pub(super) kind: LinkKind,
-    /// Its place in the order in which links came up or last brought news.
+    /// The activity clock's value when this link opened or last delivered a new item.
     pub(super) useful: u64,
     pub(super) session: Option<Session>,
-    /// Something went over the session that runs.
+    /// Whether the current sync session has transferred any item.
     pub(super) busy: bool,
     pub(super) heard_ms: u64,
     pub(super) next_sync_ms: u64,
+    /// Consecutive sync sessions that transferred nothing, for backoff.
     pub(super) quiet: u32,
     pub(super) in_sync: Option<bool>,
-    /// The value of the core when the last session ended in sync.
+    /// The core's fingerprint when the last session ended in sync.
     pub(super) synced_value: Option<[u8; 8]>,
     pub(super) looks: ComparisonBudget,
-    /// What the cache has offered here, between sessions.
+    /// Cached items already offered on this link. The running session owns the set while there is
+    /// one.
     pub(super) offered: BTreeSet<Key>,
-    /// Own items pushed here.
+    /// This device's own items already pushed on this link.
     pub(super) pushed: BTreeSet<Key>,
     pub(super) proven: Option<AuthorId>,
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: UncertifiedPeerBudget,
     pub(super) telling: NotificationProgress,
-    /// When a parcel went on it last.
+    /// When the last courier parcel was sent on this link, in Unix milliseconds.
     pub(super) parcel_ms: Option<u64>,
     pub(super) role: Option<LinkRole>,
     /// The capabilities that the peer announced in its last session.
     pub(super) peer: Option<PeerTraits>,
-    /// The version of the alerts when the last session ended.
+    /// The version of the alert set when the last sync session ended.
     pub(super) alerts_sent: Option<u64>,
-    /// Whether an earlier gateway can convey its freezes only with its whole core.
+    /// Whether the peer is a gateway of an earlier release that can send its freezes only in a full
+    /// sync.
     pub(super) needs_whole_core: bool,
     pub(super) carrying: Carrying,
     pub(super) follows: BTreeMap<AuthorId, Follow>,
-    /// Of those, the authors that are followed only because an entry was handed in, with its time.
+    /// The subscriptions that stem only from a submitted entry, with the time of the last
+    /// submission.
     pub(super) handed_in: BTreeMap<AuthorId, u32>,
     pub(super) village: PeerVillage,
-    /// Grant requests that wait until the peer is authorised.
+    /// Grant subscriptions that are queued until the peer is authorised.
     pub(super) watches: Vec<Watched>,
-    /// Whether this gateway has proved its settle key here.
+    /// Whether this gateway has sent the proof of its settlement key on this link.
     pub(super) is_gateway_proved: bool,
-    /// The bank's restore that was announced on this link.
+    /// The time of the bank restore that was announced on this link, in Unix seconds.
     pub(super) restored_at: Option<u32>,
     pub(super) session_began_ms: u64,
-    /// Items received in sessions since then.
+    /// Items received in sync sessions since `session_began_ms`.
     pub(super) backlog_items: u64,
     /// The earliest time for the next session with a filtered earlier release.
     pub(super) paused_until_ms: u64,
@@ -110,7 +114,7 @@ impl Link {
         }
     }
 
-    /// Drops the session that runs, keeping what its cache has offered.
+    /// Ends the running sync session, if any, and keeps its set of offered cache items.
     pub(super) fn end_session(&mut self) {
         if let Some(session) = self.session.take() {
             self.looks.spend(session.looks());
@@ -118,13 +122,12 @@ impl Link {
         }
     }
 
-    /// Whether it is on this side to open sessions.
+    /// Returns whether this end starts the link's sync sessions.
     pub(super) fn opens_sessions(&self) -> bool {
         self.initiator && self.kind != LinkKind::Payment
     }
 
-    /// When something is to be done here: the next session, or a new one in place of one on which
-    /// nothing is heard.
+    /// Returns when the next sync session is due or, during a session, when it times out.
     pub(super) fn due_ms(&self) -> u64 {
         match self.session {
             Some(_) => self.heard_ms.saturating_add(SYNC_STALL_MS),

@@ -14,13 +14,13 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sync::{Out, TAG_ITEM};
 
-/// How often the peer of a link was told something.
+/// Counters of the notification batches sent and confirmed on a link.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct NotificationProgress {
     sent: u64,
-    /// Of that, how often before the last turn of this side in the session that runs.
+    /// Batches sent before this side's latest turn in the running sync session.
     before_turn: u64,
-    /// Of that, how often before a turn that the peer has answered.
+    /// Batches sent before a turn that the peer has answered, and thus confirmed.
     pub(super) answered: u64,
 }
 
@@ -29,12 +29,13 @@ impl NotificationProgress {
         self.answered < self.sent
     }
 
-    /// A session begins: no turn of it has been answered.
+    /// Resets the turn counter for a new sync session.
     pub(super) fn begins(&mut self) {
         self.before_turn = self.answered;
     }
 
-    /// The peer says something in a session. Items come at any time; everything else answers a turn.
+    /// Handles a session message from the peer. Any message but an item answers a turn, which
+    /// confirms the batches sent before that turn.
     pub(super) fn hears(&mut self, message: &[u8]) {
         if message.first() != Some(&TAG_ITEM) {
             self.answered = self.before_turn;
@@ -43,7 +44,8 @@ impl NotificationProgress {
 }
 
 impl Links {
-    /// Sends items to a peer that has time for them. Returns how often that was done, and what follows in a session.
+    /// Sends a batch of items between sync sessions. Returns the batch's number and the outputs of
+    /// any session opened to confirm it, or `None` if the link is not ready.
     pub(crate) fn tell(
         &mut self,
         step: &mut Step<'_>,
@@ -66,7 +68,7 @@ impl Links {
         Some((sent, outs))
     }
 
-    /// This side says something in a session.
+    /// Sends a sync session message, and records which notification batches precede it.
     pub(crate) fn speak(&mut self, step: &mut Step<'_>, id: LinkId, message: Vec<u8>) {
         if let Some(link) = self.links.get_mut(&id) {
             link.telling.before_turn = link.telling.sent;
@@ -74,8 +76,9 @@ impl Links {
         step.send(id, Payload::Message(message));
     }
 
-    /// Confirms a gateway's notification even if its payment is known. A phone on mobile data
-    /// disconnects before the next regular session, and would be sent it at every connection.
+    /// Schedules the confirmation of a gateway's notification, even for a known payment. A phone on
+    /// mobile data disconnects before the next regular session, and would be notified again on
+    /// every connection.
     pub(super) fn confirm_notification(&mut self, now_ms: u64, id: LinkId, message: &[u8]) {
         let is_idle = self.links.get(&id).is_some_and(|link| link.session.is_none());
         let item =
@@ -86,7 +89,7 @@ impl Links {
         }
     }
 
-    /// The peer has told this device something: it hears soon that it has arrived.
+    /// Brings the next sync session forward, for example to confirm a notification.
     pub(crate) fn answer_soon(&mut self, now_ms: u64, id: LinkId) {
         if let Some(link) = self.links.get_mut(&id) {
             link.quiet = 0;

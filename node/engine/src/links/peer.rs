@@ -6,25 +6,26 @@ use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Replica;
 
-/// A peer, for people.
+/// The status of an open link and its peer, from [`crate::Engine::peers`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Peer {
-    /// The link.
+    /// The link's id.
     pub link: LinkId,
-    /// Whether this end opened it.
+    /// Whether this node opened the link.
     pub initiator: bool,
-    /// Whose key the peer has proved to hold, if that key is certified.
+    /// The peer's identity, if it has authenticated with a bank-certified key.
     pub author: Option<AuthorId>,
-    /// Whether the last session ended in sync; none before the first has ended.
+    /// Whether the last sync session ended with both sides in sync, or `None` until the first has
+    /// ended.
     pub in_sync: Option<bool>,
-    /// Whether a session is running.
+    /// Whether a sync session is running.
     pub syncing: bool,
-    /// How often it was told something ([`crate::Command::Tell`]) and has answered a turn since.
+    /// The number of [`crate::Command::Tell`] batches that the peer has confirmed.
     pub told: u64,
 }
 
 impl Links {
-    /// The peers, by link; a crowd behind the others.
+    /// Returns all peers: the fully served links by id, then the crowd.
     pub(crate) fn peers(&self, replica: &Replica) -> Vec<Peer> {
         self.links.all().map(|(id, link)| self.describe(replica, *id, link)).collect()
     }
@@ -33,7 +34,7 @@ impl Links {
         Some(self.describe(replica, id, self.links.get(&id)?))
     }
 
-    /// The keys that the peers have proved.
+    /// Returns the keys that peers have authenticated with, certified or not.
     pub(crate) fn proven_keys(&self) -> impl Iterator<Item = AuthorId> {
         self.links.all().filter_map(|(_, link)| link.proven)
     }

@@ -15,25 +15,25 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sort::OrderBy;
 
-/// What decides whether a link keeps its place.
+/// The properties of a link that decide whether it is evicted.
 #[derive(Clone, Copy, Debug)]
 struct EvictionCandidate {
     link: LinkId,
-    /// The certified key that its peer has proved to hold.
+    /// The peer's identity, if it is authenticated and certified.
     author: Option<AuthorId>,
-    /// This node has opened it, or it is there for one payment.
+    /// Whether this node opened the link, or it is a payment link.
     chosen: bool,
-    /// Its place in the order in which links came up or last brought news.
+    /// The activity clock's value when the link opened or last delivered a new item.
     useful: u64,
 }
 
 impl Links {
-    /// The certified key of a peer, unless that is frozen or has contradicted itself.
+    /// Returns the peer's certified identity, unless it is frozen or proven to have double-spent.
     pub(super) fn honest_peer(&self, replica: &Replica, id: LinkId) -> Option<AuthorId> {
         self.proven_peer(replica, id).filter(|it| !replica.is_frozen(it) && !replica.is_proven(it))
     }
 
-    /// The link whose place a newcomer gets.
+    /// Returns the link to evict for a new one.
     pub(super) fn gives_way(&self, replica: &Replica) -> Option<LinkId> {
         let places = self.links.front.iter().map(|(id, link)| EvictionCandidate {
             link: *id,
@@ -45,9 +45,9 @@ impl Links {
     }
 }
 
-/// Of the links that have no place of their own the one that has been of no use for longest. A
-/// certified key has one place, however many links it holds, and there are some for links that this
-/// node has chosen; both only up to a number that leaves places for newcomers.
+/// Returns the least recently useful link without a protected slot. Each certified key has one
+/// protected slot, and links that this node chose have some. Both quotas are capped to leave room
+/// for new peers.
 fn least_of_use(mut places: Vec<EvictionCandidate>) -> Option<LinkId> {
     places.order_by(|place| Reverse(place.useful));
     let [certified_max, chosen_max] =
@@ -98,7 +98,6 @@ mod tests {
         assert_eq!(least_of_use([&links[..], &[other]].concat()), Some(LinkId(1)));
     }
 
-    /// However many certified keys there are, and links of this node's own, a newcomer finds a place.
     #[test]
     fn some_places_are_for_newcomers() {
         let key = |link: u64| Some(link as u8).filter(|_| link < 250);

@@ -29,7 +29,7 @@ impl Links {
         if source == Source::Offered {
             return;
         }
-        // What the pages at a box get, its post office says.
+        // On a village hub, the mailbox decides what web wallets receive.
         let hears = |link: &Link| match link.kind {
             LinkKind::Payment => false,
             LinkKind::Post => link.is_box(),
@@ -38,7 +38,7 @@ impl Links {
         let targets = self.links.front.iter().filter(|(_, link)| hears(link)).map(|(id, _)| *id);
         let targets =
             targets.chain(self.links.concerned(&key)).filter(|id| source.link() != Some(*id));
-        // A gateway needs no records back, other than this device's own.
+        // Do not send bank records back to a gateway, except this device's own.
         let is_news = is_own || matches!(key, Key::Entry(..) | Key::Receipt(..) | Key::Proof(_));
         let targets = targets.filter(|id| is_news || !self.is_scoped_to_self(*id));
         let grant = alert_grant(replica, &key);
@@ -56,8 +56,9 @@ impl Links {
         }
     }
 
-    /// Sends an item, unless the peer may not read it, or it is somebody else's and a budget is used up.
-    /// In that case it does not count as offered there.
+    /// Sends an item, unless the peer may not read it or it is a third-party item that exceeds a
+    /// rate limit or the data budget. An item over budget is not marked as offered, so it can be
+    /// sent later.
     pub(crate) fn send_item(
         &mut self,
         step: &mut Step<'_>,
@@ -73,7 +74,8 @@ impl Links {
         let is_affordable = !is_upload || self.prepare_upload(step, replica, id, (key, is_own));
         let others = matches!(key, Key::Entry(..) | Key::Receipt(..)) && !is_own;
         let stranger = others && self.proven_peer(replica, id).is_none();
-        // Anybody can claim to be a gateway, so only the driver's word lifts the rate limit.
+        // Any peer can claim to be a gateway, so only a role assigned by the driver lifts the rate
+        // limit.
         let Some(link) = self.links.get_mut(&id) else { return };
         let is_limited = is_affordable
             && stranger
@@ -95,8 +97,9 @@ impl Links {
         step.send(id, Payload::Item(key));
     }
 
-    /// Pushes those own items that no session is sure to carry, because the core does not hold them (any more):
-    /// once per link and state of the author's records. Returns whether there were any.
+    /// Pushes this device's own items that sync sessions may omit, because they are not in the
+    /// replicated core. Each is pushed once per link until its author's records change. Returns
+    /// whether there were any.
     pub(crate) fn push(
         &mut self,
         step: &mut Step<'_>,
@@ -108,8 +111,8 @@ impl Links {
             return false;
         }
         let carried = |key: &Key| match key {
-            // Of what the core does not admit, a peer verifies a few in one session: what pays this
-            // device may not be among them, even if it lies in the cache.
+            // A peer verifies only a few non-core entries per session, so even a cached payment to
+            // this device may be skipped.
             Key::Entry(author, id) => {
                 let known = replica.author(author, step).filter(|it| it.proof().is_none());
                 known.is_some_and(|it| it.carried().iter().any(|claim| claim.id == *id))
@@ -126,7 +129,8 @@ impl Links {
         !keys.is_empty()
     }
 
-    /// Records decide anew what a core admits of this author: what was pushed is pushed once more.
+    /// Allows an author's items to be pushed again, because new bank records can change which of
+    /// them the core accepts.
     pub(crate) fn push_again(&mut self, author: &AuthorId) {
         for link in self.links.front.values_mut() {
             link.pushed.retain(|key| key.author() != Some(*author));
@@ -134,7 +138,7 @@ impl Links {
     }
 }
 
-/// The grant that must precede a freeze or proof, for a peer that may not know its author.
+/// Returns the grant to send ahead of a freeze or proof, for a peer that may not know its author.
 pub(crate) fn alert_grant(replica: &Replica, key: &Key) -> Option<Key> {
     match key {
         Key::Freeze(author) | Key::Proof(author) => replica.alert(author).next(),

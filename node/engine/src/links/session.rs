@@ -19,7 +19,7 @@ use hundi_ledger::sync::{
 };
 
 impl Links {
-    /// Begins a session on a link, if that is on this side to do.
+    /// Starts a sync session on a link, if this end is the one that starts them.
     pub(crate) fn start_session(
         &mut self,
         step: &mut Step<'_>,
@@ -33,7 +33,7 @@ impl Links {
         self.open_session(step, replica, id, force)
     }
 
-    /// Opens a session, as either side of it. Only the initiator has something to say at first.
+    /// Opens a sync session as initiator or responder. Only the initiator gets initial outputs.
     pub(super) fn open_session(
         &mut self,
         step: &mut Step<'_>,
@@ -49,7 +49,7 @@ impl Links {
         let (terms, is_filtered) = (self.terms(replica, id), self.is_filtered(replica, id));
         let is_carrying = self.is_scoped_to_self(id) || self.is_foreign(id);
         let is_gossiped = self.links.get(&id).is_some_and(|link| self.is_gossiped(link));
-        // A filtered peer compares the alerts, and none of the core but its own records.
+        // A filtered peer compares only the alerts and its own records, so its scan cost is lower.
         let core = if is_filtered { replica.alerts_len() } else { replica.core_len() };
         let (core, value) = (core as u64, value(replica));
         let is_in_front = self.links.front.contains_key(&id);
@@ -69,24 +69,26 @@ impl Links {
         let looks_max = link.looks.left(step.now_ms, scans, core);
         if looks_max < core {
             step.reached(Cap::SessionWork);
-            self.schedule(step, id); // It has had its share for now.
+            self.schedule(step, id); // The peer's scan budget is exhausted.
             return Vec::new();
         }
-        // A box has the whole village's receipts, and a large bank more than a phone could ever look through.
+        // Do not offer the cache to phones if it is large: a hub holds a whole village's receipts,
+        // and a large bank more than a phone can process.
         let is_much = !is_in_front || replica.cached_len() > CACHE_OFFERED_MAX;
         let offers = !(link.is_page() || link.kind == LinkKind::Bank && is_much);
         link.offered.retain(|key| offers && replica.is_cached(key));
-        // Equal cores say nothing about the cache: what this link has not been offered is a
-        // reason to talk all the same.
+        // Equal cores do not imply equal caches, so force a full session if any cached item has not
+        // been offered on this link.
         let force = force
             || offers && !is_carrying && !is_filtered && link.offered.len() < replica.cached_len();
         let force = force || link.telling.is_unanswered();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
-            // The budget of strangers is kept where items are sent, pushed ones included.
+            // `send_item` applies the rate limit for uncertified peers, so that it covers pushes
+            // too.
             others_items_max: usize::MAX,
             force,
-            // What gossip brings, the peer of such a link has as well.
+            // On a gossip link, the peer has received the same changes as this node.
             differs: match link.in_sync {
                 None => false,
                 Some(true) => !is_gossiped && link.synced_value != Some(value),
@@ -119,14 +121,15 @@ impl Links {
         self.apply_boundary(replica, link, &mut terms);
         terms.filter = self.session_filter(replica, id);
         terms.is_gateway = self.filters();
-        // Two unscoped devices need to tell each other nothing, once that is known.
+        // Two unscoped devices stop announcing their capabilities once they know each other's.
         terms.announces =
             self.filters() || link.peer.is_none_or(|peer| peer.is_scoped || peer.is_gateway);
         terms.has_sent_alerts = link.alerts_sent == Some(replica.alerts_version());
         terms
     }
 
-    /// Whether the session that has just ended in sync leaves no alert missing here.
+    /// Returns whether the session that has just ended in sync leaves this node with all of the
+    /// peer's alerts.
     pub(crate) fn has_all_alerts(&self, replica: &Replica, id: LinkId) -> bool {
         let session = self.links.get(&id).and_then(|link| link.session.as_ref());
         session.is_some_and(|session| session.has_all_alerts(replica))
@@ -140,7 +143,7 @@ impl Links {
         bytes: &[u8],
     ) -> Option<PeerMessage> {
         if matches!(bytes.first(), Some(&(TAG_SYNC_OPEN | TAG_SYNC_OPEN_MORE))) {
-            // Sessions are opened from one side only; the newer one replaces what runs.
+            // Only the link's initiator opens sessions. A new session replaces the running one.
             if self.links.get(&id)?.initiator {
                 self.misbehaved(step, id);
                 return None;
@@ -151,7 +154,7 @@ impl Links {
             self.open_session(step, replica, id, false);
         }
         let link = self.links.get_mut(&id)?;
-        // Without a session this is what was under way when the last one ended.
+        // Without a session, this message was in flight when the last one ended, so ignore it.
         let session = link.session.as_mut()?;
         link.telling.hears(bytes);
         let is_early = session.is_unanswered();
@@ -169,7 +172,7 @@ impl Links {
             Err(error) => {
                 link.end_session();
                 self.schedule(step, id);
-                // A message of a replaced session may be late: that is nobody's fault.
+                // A late message from a replaced session is not a protocol violation.
                 match error {
                     SyncError::Decode(_) => self.misbehaved(step, id),
                     SyncError::TooManyMessages | SyncError::TooManySymbols => {
@@ -185,14 +188,15 @@ impl Links {
         None
     }
 
-    /// Items go over the session of a link: what ends in sync has brought something.
+    /// Records that the link's sync session has transferred an item, which resets the idle backoff.
     pub(crate) fn mark_busy(&mut self, id: LinkId) {
         if let Some(link) = self.links.get_mut(&id) {
             link.busy = true;
         }
     }
 
-    /// Ends a session. Returns the authors of whom both sides hold the same, if they ended in sync.
+    /// Finishes a sync session. Returns the ranges of authors for which both sides hold the same
+    /// records, or none if they did not end in sync.
     pub(crate) fn session_done(
         &mut self,
         step: &mut Step<'_>,
@@ -228,8 +232,8 @@ impl Links {
         if in_sync { same } else { Vec::new() }
     }
 
-    /// When the next session on a link is due: the interval, doubled while nothing happens, within
-    /// a quarter either way, so that nodes do not all speak at once.
+    /// Schedules a link's next sync session, with exponential backoff while idle and 25% jitter
+    /// either way so that nodes do not all sync at once.
     fn schedule(&mut self, step: &mut Step<'_>, id: LinkId) {
         let jitter = u64::from(step.draw()[0]);
         let interval = self.sync_interval_ms;
@@ -240,7 +244,7 @@ impl Links {
         link.next_sync_ms = step.now_ms.saturating_add(wait);
     }
 
-    /// The links on which a session is due now.
+    /// Returns the links on which a sync session is due, and resets their stall timers.
     pub(crate) fn take_due(&mut self, now_ms: u64) -> Vec<LinkId> {
         let due = |link: &Link| link.opens_sessions() && link.due_ms() <= now_ms;
         let links = self.links.front.iter_mut().filter(|(_, link)| due(link));
@@ -251,18 +255,18 @@ impl Links {
         heard.collect()
     }
 
-    /// When the next session is due.
+    /// Returns when the next sync session is due on any link, in Unix milliseconds.
     pub(crate) fn due_ms(&self) -> Option<u64> {
         self.links.front.values().filter(|link| link.opens_sessions()).map(Link::due_ms).min()
     }
 
-    /// Nothing is said any more.
+    /// Aborts the sync sessions of all fully served links.
     pub(crate) fn end_sessions(&mut self) {
         self.links.front.values_mut().for_each(Link::end_session);
     }
 }
 
-/// A short value of the core, to see whether it has changed.
+/// Returns a short fingerprint of the replicated core, to detect changes.
 fn value(replica: &Replica) -> [u8; 8] {
     replica.fingerprint(&[0; 32])
 }

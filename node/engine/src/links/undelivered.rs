@@ -1,5 +1,6 @@
-//! Payments between banks that a gateway could not pass on, because neither the payee nor its
-//! gateway was connected. They are kept in memory only: the money arrives by clearing regardless.
+//! Queue of interbank payments that a gateway could not deliver, because neither the payee nor its
+//! gateway was connected. The queue is not persisted, since interbank clearing moves the money
+//! regardless.
 
 use crate::caps::Cap;
 use crate::limits::{UNDELIVERED_BYTES_MAX, UNDELIVERED_KEPT_S};
@@ -13,7 +14,7 @@ use hundi_ledger::id::AuthorId;
 pub(super) struct Undelivered {
     /// Encoded entries, by payee and arrival number.
     entries: BTreeMap<(AuthorId, u64), Vec<u8>>,
-    /// The payee and the time of each arrival number.
+    /// The payee and arrival time of each entry, by arrival number.
     arrivals: BTreeMap<u64, (AuthorId, u32)>,
     next: u64,
     bytes: usize,
@@ -37,7 +38,7 @@ impl Undelivered {
         }
     }
 
-    /// Removes and returns up to `count` entries of these payees.
+    /// Removes and returns up to `count` entries addressed to `payees`.
     pub(super) fn take(
         &mut self,
         payees: RangeInclusive<AuthorId>,

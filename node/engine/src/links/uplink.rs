@@ -1,6 +1,6 @@
-//! A device's side of a link with a gateway. The session reconciles only the device's own records.
-//! Beyond those, the device submits undecided entries, and asks for its neighbours' grants. The
-//! gateway's answers then spread by radio.
+//! A device's side of a link to a gateway. Sync sessions reconcile only the device's own records.
+//! The device also uploads other authors' undecided entries and subscribes to its neighbours'
+//! grants, and then relays the gateway's responses to nearby peers.
 
 use super::boundary::UNASSIGNED;
 use super::carrier::payers;
@@ -23,23 +23,23 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sync::CACHE_OFFERS_MAX;
 
-/// Bytes of one key in a request for grants.
+/// Size of one author in a grant subscription message, in bytes.
 const WATCHED_BYTES: u32 = 37;
 
-/// Upload and grant request state of one link with a gateway.
+/// Upload and grant subscription state of one link to a gateway.
 #[derive(Debug, Default)]
 pub(super) struct Carrying {
-    /// The authors that the running session offers, once they are chosen.
+    /// The authors that the running sync session offers, once selected.
     pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
-    /// The state in which each undecided author was offered, and when.
+    /// The state hash with which each undecided author was last offered, and when.
     offered: BTreeMap<AuthorId, (Hash, u32)>,
-    /// Receipts' signers whose enrolment grant was sent.
+    /// Receipt signers whose enrolment grant has been sent.
     introduced: BTreeSet<AuthorId>,
     watched: BTreeSet<AuthorId>,
 }
 
 impl Carrying {
-    /// An entry was not sent, so a later session must offer its author again.
+    /// Unmarks the author of an entry that was not sent, so that a later session offers it again.
     pub(super) fn postpone(&mut self, key: &Key) {
         if let (Key::Entry(author, _), Some(chosen)) = (key, &mut self.chosen) {
             chosen.retain(|(chosen, _)| chosen != author);
@@ -47,7 +47,8 @@ impl Carrying {
     }
 }
 
-/// Devices that have proved their keys here: when each did, and when the uplink last asked for it.
+/// Recently authenticated peers, each with the time it was last seen and the time its grants were
+/// last requested on mobile data.
 #[derive(Debug, Default)]
 pub(super) struct Neighbours(BTreeMap<AuthorId, (u32, Option<u32>)>);
 
@@ -68,7 +69,7 @@ impl Link {
         self.role == Some(LinkRole::Uplink)
     }
 
-    /// Whether the sessions on this link cover only this device's own records.
+    /// Returns whether sync sessions on this link cover only this device's own records.
     pub(super) fn is_scoped_to_self(&self) -> bool {
         self.is_uplink() && !self.needs_whole_core || self.peer.is_some_and(|peer| peer.filters)
     }
@@ -84,7 +85,8 @@ impl Links {
         (link.session.is_none() && link.in_sync.is_some()).then_some(link.heard_ms)
     }
 
-    /// Whether a link has a session with a gateway or another village whose offers are not chosen yet.
+    /// Returns whether a sync session with a gateway or another village still needs its offers
+    /// selected.
     pub(crate) fn awaits_choice(&self, id: LinkId) -> bool {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
         link.session.as_ref().is_some_and(|session| {
@@ -93,7 +95,8 @@ impl Links {
         })
     }
 
-    /// Chooses the entries and cached items that a session offers to a gateway.
+    /// Selects the entries and cached items that a sync session offers to a gateway or another
+    /// village.
     pub(crate) fn choose(
         &mut self,
         step: &mut Step<'_>,
@@ -139,8 +142,8 @@ impl Links {
         link.carrying.chosen = Some(authors);
     }
 
-    /// Records what a session that has just ended has offered. After a full batch, the next session
-    /// follows soon.
+    /// Records what a finished sync session has offered. After a full batch, schedules the next
+    /// session early.
     pub(super) fn finish_carrying(&mut self, step: &Step<'_>, id: LinkId) {
         let (now, Some(link)) = (step.now(), self.links.front.get_mut(&id)) else { return };
         let Some(chosen) = link.carrying.chosen.take() else { return };
@@ -154,7 +157,7 @@ impl Links {
         }
     }
 
-    /// Charges the budget for an upload. Returns false if the budget has no room for it.
+    /// Charges the data budget for an upload. Returns false if the budget has no room for it.
     pub(super) fn prepare_upload(
         &mut self,
         step: &mut Step<'_>,
@@ -173,7 +176,8 @@ impl Links {
                 return false;
             }
         }
-        // A gateway takes receipts only from signers that it knows, and may not know other banks'.
+        // A gateway accepts receipts only from known signers, and may not know other banks'
+        // customers.
         if let Key::Receipt(signer, _) = key
             && replica.trust().network().definition().banks.len() > 1
             && Some(signer) != self.own
@@ -184,7 +188,7 @@ impl Links {
         true
     }
 
-    /// Charges the budget for a gateway's answer to a carried entry.
+    /// Charges the data budget for a gateway's response about another author.
     pub(crate) fn charge_download(&mut self, now: u32, id: LinkId, bytes: &[u8]) {
         if self.carrier.is_metered()
             && self.links.get(&id).is_some_and(Link::is_uplink)
@@ -195,8 +199,9 @@ impl Links {
         }
     }
 
-    /// Asks the connected gateways for the grants of `villagers` and recent neighbours. Where data
-    /// is free, a device without a village also asks for the other authors that it knows.
+    /// Subscribes at the connected gateways to the grants of `villagers` and recent neighbours. On
+    /// an unmetered network, a device without a village also subscribes to the other authors that
+    /// it knows.
     pub(crate) fn watch_neighbours(
         &mut self,
         step: &mut Step<'_>,
@@ -212,13 +217,14 @@ impl Links {
             let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
             let neighbours = &mut self.neighbours.0;
             let asks_for_all = !is_metered && !replica.is_scoped() && self.village == UNASSIGNED;
-            // Half of the slots stay free for villagers and neighbours who come later.
+            // Reserve half of the subscription slots for hub users and neighbours who appear later.
             let room = (WATCHED_MAX / 2).saturating_sub(link.carrying.watched.len());
             let known = replica.authors().filter(|_| asks_for_all && room > 0);
             let known = known.filter(|it| !replica.is_frozen(it) && !replica.is_proven(it));
             let is_new =
                 |it: &AuthorId| !link.carrying.watched.contains(it) && Some(*it) != self.own;
-            // Anybody can claim to be a gateway, and must not learn whom this device has met.
+            // Any peer can claim to be a gateway, so reveal this device's contacts only on a link
+            // with a role.
             let met = neighbours.keys().copied().chain(villagers.clone());
             let met = met.filter(|it| link.role.is_some() && is_new(it));
             let wanted: Vec<_> = met.chain(known.copied().filter(is_new).take(room)).collect();

@@ -1,5 +1,5 @@
-//! Links between web wallets and a village's box. The wallet opens the link, and only these links
-//! carry mailbox messages and courier parcels.
+//! Links between web wallets and a village hub (box). The wallet opens the link, and only these
+//! links carry mailbox messages and courier parcels.
 
 use super::{Link, Links};
 use crate::input::{LinkId, LinkKind};
@@ -10,21 +10,21 @@ use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Replica;
 
-/// A page at this box that has proved a certified key.
+/// A web wallet that has authenticated to this hub with a certified key.
 pub(crate) struct Page {
     pub(crate) link: LinkId,
     pub(crate) author: AuthorId,
-    /// Whether a session with it has ended.
+    /// Whether the link's first sync session has ended.
     pub(crate) is_met: bool,
 }
 
 impl Link {
-    /// Whether this node is a box, and a page is at the other end.
+    /// Returns whether the peer is a web wallet, and this node its hub.
     pub(super) fn is_page(&self) -> bool {
         self.kind == LinkKind::Post && !self.initiator
     }
 
-    /// Whether this device is a page, and a box is at the other end.
+    /// Returns whether the peer is a village hub, and this device a web wallet.
     pub(super) fn is_box(&self) -> bool {
         self.kind == LinkKind::Post && self.initiator
     }
@@ -39,7 +39,7 @@ impl Links {
         self.links.get(&id).is_some_and(Link::is_box)
     }
 
-    /// Sends a message between a page and a box, unless the peer's release does not know it.
+    /// Sends a mailbox message, unless the peer's release does not support it.
     pub(crate) fn say_if_known(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
         let is_current = |link: &Link| link.peer.is_some_and(|peer| peer.is_current);
         if !matches!(message, Message::Card { .. }) || self.links.get(&id).is_some_and(is_current) {
@@ -47,12 +47,13 @@ impl Links {
         }
     }
 
-    /// Whether a session on a link has ended.
+    /// Returns whether a link's first sync session has ended.
     pub(crate) fn is_met(&self, id: LinkId) -> bool {
         self.links.get(&id).is_some_and(|link| link.in_sync.is_some())
     }
 
-    /// The boxes that are told whom this device pays: they have proved a key, which the driver has seen.
+    /// Returns the links to hubs that may learn this device's payees: those that have finished a
+    /// sync session and proved a key, which the driver has seen.
     pub(crate) fn boxes(&self) -> Vec<LinkId> {
         let is_known =
             |link: &Link| link.is_box() && link.proven.is_some() && link.in_sync.is_some();
@@ -66,12 +67,14 @@ impl Links {
         })
     }
 
-    /// The devices around that are no pages: other boxes, and whoever runs `hundi`.
+    /// Returns the authenticated peers other than web wallets, such as other hubs and `hundi`
+    /// nodes.
     pub(crate) fn neighbours(&self) -> impl Iterator<Item = AuthorId> {
         self.links.front.values().filter(|link| !link.is_page()).filter_map(|link| link.proven)
     }
 
-    /// Offers them somebody else's payment. For a stranger it counts as any entry does.
+    /// Relays another author's payment offer to authenticated peers other than web wallets. For an
+    /// uncertified peer it counts against the rate limit.
     pub(crate) fn pass_on(
         &mut self,
         step: &mut Step<'_>,
@@ -90,7 +93,8 @@ impl Links {
         }
     }
 
-    /// Whether a page gets a parcel now: its bank vouches for it, and it has not just had one.
+    /// Returns whether a web wallet may have a courier parcel now, and if so starts its cooldown.
+    /// Its key must be certified and not blocked.
     pub(crate) fn may_carry(&mut self, now_ms: u64, replica: &Replica, id: LinkId) -> bool {
         let is_vouched = self.honest_peer(replica, id).is_some();
         let Some(link) = self.links.get_mut(&id).filter(|_| is_vouched) else { return false };

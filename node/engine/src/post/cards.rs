@@ -1,4 +1,5 @@
-//! Payers' name cards that wait at a box with their payments. Each is sealed for its payee.
+//! Payers' name cards, stored at a village hub alongside their payments. Each is encrypted for its
+//! payee.
 
 use crate::error::LoadError;
 use crate::step::{Step, take_rows};
@@ -16,7 +17,7 @@ type Pair = (AuthorId, AuthorId);
 pub(super) struct SealedCards(BTreeMap<Pair, [u8; SEALED_BYTES]>);
 
 impl SealedCards {
-    /// Takes them out of the stored state.
+    /// Removes the cards' rows from `state` and decodes them.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         take_rows(state, PREFIX).map(Self)
     }

@@ -1,5 +1,5 @@
-//! Mailbox storage. A box holds addressed payments (letters) in memory and persists them to survive
-//! a power cut.
+//! Mailbox storage. A village hub holds addressed payments (letters) in memory and persists them to
+//! survive a power cut.
 
 use super::MailboxContext;
 use crate::caps::Cap;
@@ -17,36 +17,38 @@ use hundi_ledger::record::entry::SignedHeader;
 
 const PREFIX: &[u8] = b"letter/";
 
-/// Which payment a letter is about, and whom it is for.
+/// The key of a mailbox letter: a payment and its payee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub(super) struct Address {
     pub(super) payer: AuthorId,
     pub(super) entry: Hash,
-    /// None where it has come from a node that does not say.
+    /// The payee, or `None` if the payment came from a node that does not name one.
     pub(super) payee: Option<AuthorId>,
 }
 
-/// What a payee is offered. The box has it even when the bank has decided, and no relay carries it any more.
+/// A payment to offer to its payee. The hub keeps its own copy, because relays drop an entry once
+/// the bank has decided it.
 #[derive(Clone, Debug, BorshSerialize, BorshDeserialize)]
 pub(super) struct Payment {
-    /// An encoded item.
+    /// The entry, as an encoded item.
     pub(super) entry: Vec<u8>,
     pub(super) previous: Option<SignedHeader>,
 }
 
+/// A mailbox slot, which holds a payment until its payee acknowledges it, and then the receipt.
 #[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Letter {
-    /// When it was written, Unix seconds.
+    /// When the letter was stored, in Unix seconds.
     pub(super) since: u32,
-    /// Until the payee has it.
+    /// The payment, until the payee acknowledges it.
     pub(super) payment: Option<Payment>,
-    /// The payee's verdict, an encoded item.
+    /// The payee's receipt, as an encoded item.
     pub(super) receipt: Option<Vec<u8>>,
-    /// The entry's sequence number, if that verdict is a refusal.
+    /// The entry's sequence number, if the receipt is a refusal.
     pub(super) refuses: Option<u32>,
 }
 
-/// Whose room a letter takes, so that nobody takes that of others.
+/// The quota that a letter counts against, so that no user can fill the mailbox for others.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Share {
     Payer(AuthorId),
@@ -75,7 +77,7 @@ impl Share {
 pub(super) struct Letters(BTreeMap<Address, Letter>);
 
 impl Letters {
-    /// Takes them out of the stored state.
+    /// Removes the letters' rows from `state` and decodes them.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         take_rows(state, PREFIX).map(Self)
     }
@@ -88,18 +90,19 @@ impl Letters {
         self.0.iter()
     }
 
-    /// Those about one payer's payments.
+    /// Returns the letters for one payer's payments.
     pub(super) fn of(&self, payer: &AuthorId) -> impl Iterator<Item = (&Address, &Letter)> {
         let first = Address { payer: *payer, entry: Hash([0; 32]), payee: None };
         self.0.range(first..).take_while(move |(address, _)| address.payer == first.payer)
     }
 
-    /// Whether a payment of this payer waits for this payee.
+    /// Returns whether a payment from `payer` is waiting for `payee`.
     pub(super) fn is_waiting(&self, payer: &AuthorId, payee: &AuthorId) -> bool {
         self.of(payer).any(|(it, letter)| it.payee == Some(*payee) && letter.payment.is_some())
     }
 
-    /// Keeps a letter. Where its share is full, it takes the place of the oldest there that the bank has decided, or is not kept.
+    /// Stores a letter. If its quota is full, it replaces the quota's oldest decided payment, or is
+    /// dropped if there is none.
     pub(super) fn put(
         &mut self,
         round: &mut MailboxContext<'_, '_>,

@@ -1,4 +1,4 @@
-//! Packing of courier parcels for the bank. Every courier receives an item until its outcome comes
+//! Packing of courier parcels for the bank. An item goes into every parcel until its outcome comes
 //! back.
 
 use super::{Mailbox, MailboxContext};
@@ -15,21 +15,21 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Shelf};
 
-/// A parcel while it is filled.
+/// A courier parcel under construction.
 #[derive(Default)]
 struct ParcelBuilder {
     parcel: Parcel,
     packed: BTreeSet<[u8; 32]>,
-    /// Bytes that there is room for.
+    /// Remaining capacity, in bytes.
     room: usize,
-    /// Payments whose receipt no letter has.
+    /// Number of packed payments whose receipt is not in the mailbox.
     unanswered: usize,
     /// Whether an item was left out for lack of room.
     is_full: bool,
 }
 
 impl ParcelBuilder {
-    /// Whether it is new, and there was room for it.
+    /// Adds an item unless it is a duplicate or does not fit. Returns whether it was added.
     fn add(&mut self, item: Option<Vec<u8>>) -> bool {
         self.is_full |= item.as_ref().is_some_and(|it| it.len() > self.room);
         let fits = |it: &Vec<u8>| {
@@ -43,7 +43,8 @@ impl ParcelBuilder {
 }
 
 impl Mailbox {
-    /// A courier has left its answers, and asks for the parcel. Whom no bank vouches for gets an empty one.
+    /// Sends a courier the parcel that it requested. An uncertified, blocked or rate-limited
+    /// courier gets an empty one.
     pub(crate) fn give_parcel(
         &self,
         round: &mut MailboxContext<'_, '_>,
@@ -61,7 +62,8 @@ impl Mailbox {
         }
     }
 
-    /// The village's own comes first: a box that has met a gateway holds a whole bank's payments.
+    /// Builds a parcel. The village's own payers go first, because a hub that has synced with a
+    /// gateway may hold a whole bank's payments.
     fn pack(&self, round: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
         let (replica, shelf) = (round.replica, &*round.step);
         let devices: BTreeSet<AuthorId> = round.links.neighbours().collect();
@@ -73,7 +75,8 @@ impl Mailbox {
             let Some(author) = replica.author(id, shelf) else { continue };
             let before = packing.parcel.items.len();
             self.pack_payer(&mut packing, id, author, shelf);
-            // The answers are about whomever a parcel names: so a limit comes to somebody who has paid nothing.
+            // The bank responds only about authors in the parcel, so add the enrolment grant of an
+            // idle user who is due a new limit.
             let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < round.now();
             let newest = author.grants().next_back();
             let waits =
@@ -86,7 +89,8 @@ impl Mailbox {
         for key in own.filter(|key| matches!(key, Key::Receipt(..))) {
             packing.add(shelf.item(&key));
         }
-        // Payees that are no pages here do not say which payment a receipt is about: their newest ones go along.
+        // Payees that do not use this mailbox do not say which payment a receipt is for, so include
+        // their newest receipts.
         let waiting = || self.letters.iter().filter(|(_, letter)| letter.payment.is_some());
         let silent = waiting().filter_map(|(address, _)| address.payee).chain(devices);
         for payee in silent.filter(|it| !self.villagers.contains(it)).collect::<BTreeSet<_>>() {
@@ -106,7 +110,8 @@ impl Mailbox {
         packing
     }
 
-    /// What no bank has decided of one payer, what payees have said of it, and a proof that its bank has not heard of.
+    /// Adds a payer's undecided entries and their receipts, and a double-spend proof if the bank
+    /// has not frozen the payer yet.
     fn pack_payer(
         &self,
         packing: &mut ParcelBuilder,

@@ -1,5 +1,5 @@
-//! Recent users of a box. The box requests their offline limits from their banks, and persists the
-//! list to survive a power cut.
+//! Recent users of a village hub. The hub requests their offline limits from their banks, and
+//! persists the list to survive a power cut.
 
 use crate::caps::Cap;
 use crate::error::LoadError;
@@ -11,14 +11,14 @@ use hundi_ledger::codec;
 use hundi_ledger::id::AuthorId;
 
 const PREFIX: &[u8] = b"villager/";
-/// Seconds after which a visit is written down again.
+/// Minimum interval between persisted visits of one user, in seconds.
 const AGAIN_S: u32 = 24 * 3600;
 
-/// Each with its last visit, Unix seconds.
+/// The time of each user's last recorded visit, in Unix seconds.
 pub(super) struct RecentUsers(BTreeMap<AuthorId, u32>);
 
 impl RecentUsers {
-    /// Takes them out of the stored state.
+    /// Removes the users' rows from `state` and decodes them.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         take_rows(state, PREFIX).map(Self)
     }
@@ -31,7 +31,8 @@ impl RecentUsers {
         self.0.contains_key(author)
     }
 
-    /// Notes a visit, and forgets who has not come for weeks, or for longest where there are too many.
+    /// Records a visit. Evicts users who have been absent for two weeks and, if the list is full,
+    /// the least recent one.
     pub(super) fn note(&mut self, step: &mut Step<'_>, villager: AuthorId, now: u32) {
         if self.0.get(&villager).is_some_and(|last| last.abs_diff(now) < AGAIN_S) {
             return;

@@ -11,11 +11,11 @@ use hundi_ledger::replica::bank::Fault;
 
 const PREFIX: &[u8] = b"fault/";
 
-/// The faults that are kept, by the record that was held.
+/// The stored bank faults, identified by the id of the record that was held first.
 pub(crate) struct Faults(BTreeSet<Hash>);
 
 impl Faults {
-    /// Takes them out of the stored state.
+    /// Removes the faults' rows from `state` and reads their ids.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         let faults = state.extract_if(.., |(key, _)| key.starts_with(PREFIX));
         let held = |(key, _): (Vec<u8>, Vec<u8>)| {

@@ -14,8 +14,9 @@ use hundi_ledger::record::{BankRecord, Record, Signed};
 use hundi_ledger::replica::{Key, Shelf};
 
 impl Relay {
-    /// The signatures that handling these encoded items would verify, so that a flood costs no more
-    /// than without. Entries must fit the records, and contradict neither what is held nor each other.
+    /// Returns the signatures to batch-verify for these encoded items. It includes only those that
+    /// normal handling would verify, so a flood costs no extra work. Entries must fit their grants
+    /// and contradict neither held entries nor each other.
     pub(crate) fn upcoming_signatures<'a>(
         &self,
         items: impl IntoIterator<Item = &'a [u8]>,
@@ -59,7 +60,7 @@ impl Relay {
         Some((certificate.key, record.id(), record.signature()))
     }
 
-    /// Whether an entry would go into the core if its signature holds.
+    /// Returns whether an entry would join the replicated core if its signature is valid.
     fn fits(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> bool {
         if !self.replica.is_certified(author) {
             return false;

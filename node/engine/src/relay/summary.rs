@@ -11,17 +11,17 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::replica::key::{subject_bytes, subject_from_bytes};
 
 const PREFIX: &[u8] = b"author/";
-/// Other rows that a rollback must discard. Earlier releases take them for damaged summaries, which
-/// they delete, whereas an unknown prefix would stop a wallet from opening.
+/// Prefix of other rows that a downgrade must discard. Earlier releases delete them as damaged
+/// summaries, whereas an unknown prefix would stop a wallet from opening.
 const DISPOSABLE_PREFIX: &[u8] = b"author/~";
-/// Stored while every author has a summary that holds.
+/// Key of the completion marker, which is stored while every author has a valid summary.
 const MARK_KEY: &[u8] = b"authors";
-/// What summaries say and how they are spelled; another number is loaded in full.
+/// Version of the summary format. A store with another version is loaded in full.
 const MARK: u8 = 2;
 
 impl Relay {
-    /// Stores the summaries of the authors that changed, with what changed them. After a load in
-    /// full there are many: a part of them with each call, and the mark with the last.
+    /// Writes the summaries of changed authors in the same batch as their items. After a full load,
+    /// the backlog is spread over several calls, and the last one writes the completion marker.
     pub(crate) fn write_summaries(&mut self, step: &mut Step<'_>) {
         let count = if self.summarised { usize::MAX } else { SUMMARIES_PER_CALL_MAX };
         for (author, summary) in self.replica.take_summaries(count) {
@@ -34,13 +34,13 @@ impl Relay {
         }
     }
 
-    /// Whether summaries wait for the next call.
+    /// Returns whether summaries from a full load remain to be written.
     pub(crate) fn owes_summaries(&self) -> bool {
         !self.summarised && self.replica.has_summaries()
     }
 }
 
-/// What the mark says: how summaries are spelled, and of which scope they are.
+/// Returns the completion marker's value: the summary format version and the replica's scope.
 fn mark(replica: &Replica) -> (u8, u8, u64) {
     (MARK, replica.scope().bits(), replica.scope().first())
 }
@@ -49,17 +49,19 @@ pub(crate) fn is_mark(key: &[u8]) -> bool {
     key == MARK_KEY
 }
 
-/// Whether a mark speaks of summaries that `replica` can take.
+/// Returns whether a stored completion marker matches the current format and the scope of
+/// `replica`.
 pub(crate) fn marks(replica: &Replica, bytes: &[u8]) -> bool {
     bytes == codec::encode(&mark(replica))
 }
 
 pub(crate) fn is_summary(key: &[u8]) -> bool {
-    // A bank's number may begin with that byte too, but no such row has the length of an author.
+    // A bank number may also begin with `~`, but no disposable row's key has the length of an
+    // author id.
     key.starts_with(PREFIX) && (!key.starts_with(DISPOSABLE_PREFIX) || author_of(key).is_some())
 }
 
-/// Whose summary a part of the state is.
+/// Parses the author from the key of a summary row.
 pub(crate) fn author_of(key: &[u8]) -> Option<AuthorId> {
     match subject_from_bytes(key.strip_prefix(PREFIX)?)? {
         Subject::Author(author) => Some(author),

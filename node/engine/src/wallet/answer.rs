@@ -12,12 +12,13 @@ use hundi_ledger::verdict::payee::DeferReason;
 use hundi_ledger::verdict::payer;
 
 impl Wallet {
-    /// Whether a receipt of this signer may be about a payment of our own.
+    /// Returns whether `signer` is the payee of an open outgoing payment.
     pub(crate) fn awaits_receipt(&self, signer: &AuthorId) -> bool {
         self.awaiting(signer).next().is_some()
     }
 
-    /// Whether a receipt is about a payment that the bank has decided: nothing of it is taken again.
+    /// Returns whether a receipt belongs to a payment that is no longer open, and so must be
+    /// ignored.
     pub(crate) fn is_done_with(&self, receipt: &Hash) -> bool {
         self.receipts_done.contains(receipt)
     }
@@ -34,7 +35,7 @@ impl Wallet {
             Some((record.clone(), said))
         });
         let Some((mut record, statement)) = found else { return };
-        // A signed refusal wins, whatever the order in which the two arrive.
+        // A signed refusal overrides an acceptance, whichever arrives first.
         if record.is_refused() || record.verdict == Some(statement.verdict) {
             return;
         }
@@ -47,7 +48,7 @@ impl Wallet {
         self.record_changed(step, replica, record);
     }
 
-    /// An unsigned answer: the offer has reached somebody who opened it.
+    /// Records a payee's unsigned "no verdict yet" reply, which shows that the offer was delivered.
     pub(crate) fn not_now_arrived(
         &mut self,
         step: &mut Step<'_>,
@@ -61,7 +62,7 @@ impl Wallet {
             self.record_changed(step, replica, record);
         }
     }
-    /// Open payments and refunds of our own to this payee, on which it may still say something.
+    /// Returns the open outgoing payments and refunds to `payee`.
     fn awaiting(&self, payee: &AuthorId) -> impl Iterator<Item = &Record> {
         self.open_records().filter(move |record| {
             record.outgoing && record.party.is_some_and(|party| party.author == *payee)

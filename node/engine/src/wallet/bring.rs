@@ -13,7 +13,8 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
 
 impl Wallet {
-    /// Looks which decided payments of an author its bank has lost, by its newest checkpoint.
+    /// Checks an author's newest checkpoint for decided payments that the bank has lost, and marks
+    /// them for resubmission.
     pub(super) fn look_for_lost(
         &mut self,
         replica: &Replica,
@@ -39,12 +40,14 @@ impl Wallet {
         }
     }
 
-    /// Whether an item belongs to this device: an own entry, or entry or receipt of a payment to it.
+    /// Returns whether an item is one of this device's own records, or an entry or receipt that the
+    /// wallet retains.
     pub(crate) fn is_own(&self, key: &Key) -> bool {
         key.author() == Some(self.keys.author) || self.keeps(key)
     }
 
-    /// What this device keeps and pushes until the bank has decided: entries first, oldest first.
+    /// Returns the keys of the items to push until the bank decides them: entries, oldest first,
+    /// then receipts.
     pub(crate) fn own_keys(&self) -> Vec<Key> {
         let me = self.keys.author;
         let open = self.open.iter().chain(&self.lost);
@@ -60,8 +63,9 @@ impl Wallet {
         keys
     }
 
-    /// The part of [`Wallet::own_keys`] that a gateway needs. A payment made online never gets a
-    /// receipt, and would otherwise be uploaded at every connection until its claims end.
+    /// Returns the part of [`Wallet::own_keys`] that a gateway needs. A payment made online never
+    /// gets a receipt, and would otherwise be uploaded on every connection until its claim period
+    /// ends.
     pub(crate) fn keys_for_bank(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Key> {
         let held = checkpoint(replica, shelf, &self.keys.author);
         let is_with_bank = |record: &Record| {
@@ -76,15 +80,15 @@ impl Wallet {
         keys
     }
 
-    /// The entries that this device keeps although the bank has decided them: its own, and those that pay it, until
-    /// claims end.
+    /// Returns the keys of the decided payments that are retained until their claim period ends.
     pub(crate) fn kept_keys(&self) -> impl Iterator<Item = Key> {
         let kept = self.kept.iter().filter_map(|id| self.records.get(id));
         kept.map(|record| Key::entry(record.author(), record.id))
     }
 
-    /// A certified peer holds the same core as far as both keep it: it counts as a carrier of every open payment in
-    /// it. Having been sent something does not count: it may not have arrived.
+    /// Records a certified peer as a carrier of every open payment in the `compared` ranges, which
+    /// a sync session found equal on both sides. Merely sending an entry does not count, as it may
+    /// not have arrived.
     pub(crate) fn all_carried(
         &mut self,
         step: &mut Step<'_>,

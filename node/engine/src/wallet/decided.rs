@@ -16,14 +16,14 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
 impl Wallet {
-    /// Keeps in mind a checkpoint that came on a link. What comes behind it may be older than anything that the next
-    /// one names, and the next one may be here already.
+    /// Caches a checkpoint received on a link. The payments sent after it may be too old to be
+    /// listed in the newer checkpoint that the replica holds.
     pub(crate) fn remember(&mut self, checkpoint: Signed<Checkpoint>) {
         self.told.push_front(checkpoint);
         self.told.truncate(TOLD_CHECKPOINTS_MAX);
     }
 
-    /// What the bank says of an entry, if it names it.
+    /// Returns the bank's outcome for an entry, if the current or a cached checkpoint lists it.
     pub(super) fn decided(
         &self,
         replica: &Replica,
@@ -38,7 +38,7 @@ impl Wallet {
         held.into_iter().chain(told).find_map(|it| it.outcome(header.sequence(), &entry.id()))
     }
 
-    /// Takes a verified entry that pays this device and has an outcome.
+    /// Records a verified incoming payment that the bank has already decided.
     pub(super) fn receive_decided(
         &mut self,
         step: &mut Step<'_>,
@@ -60,7 +60,8 @@ impl Wallet {
             && let Some(request) = self.requests.get_mut(&request)
             && !request.standing
             && request.answered.is_none()
-            // Codes are not signed: whoever writes another sum into one has not paid the sale.
+            // Payment requests are unsigned, so a payer can alter the amount. An underpayment must
+            // not mark the request as paid.
             && request.amount.or(sale.map(|sale| sale.whole)).is_none_or(|asked| asked <= settled)
         {
             request.answered = Some(record.id);

@@ -10,18 +10,20 @@ use hundi_ledger::trust::VerifiedItem;
 
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum WalletEffect {
-    /// Take and forward what this device has signed: stored as `bytes`, whether or not the replica holds it.
+    /// Applies and forwards an item that this device signed. `bytes` is stored even if the replica
+    /// does not hold the item.
     Carry { key: Key, item: VerifiedItem, bytes: Vec<u8>, source: Source },
-    /// Forward an entry that this device has judged, and that no session carries by itself.
+    /// Forwards an answered incoming payment that sync sessions do not carry.
     Forward(Key),
-    /// Let go of a receipt about which nobody has anything left to learn.
+    /// Removes a receipt that is no longer needed from the replica.
     Forget { signer: AuthorId, receipt: Hash },
-    /// Offer a payment to its payee, on whichever link that is.
+    /// Offers an outgoing payment on all links, since any of them may lead to the payee.
     Offer(Hash),
-    /// Answer an offer, if the link is still up.
+    /// Replies to an offer, if the link is still open.
     Reply { link: LinkId, reply: Reply },
-    /// Tell boxes that a payment has its verdict.
+    /// Acknowledges an answered payment to connected hubs and, if it was accepted, sends the payer
+    /// this device's name card.
     Answered(Hash),
-    /// Let a peer hear soon that what it told has arrived.
+    /// Schedules an early sync session, which confirms a notification from the peer.
     AnswerSoon(LinkId),
 }

@@ -11,8 +11,8 @@ use hundi_ledger::record::proof::{Claim, Proof};
 use hundi_ledger::replica::{Replica, Shelf};
 
 impl Wallet {
-    /// The proof that an entry makes which pays this device, or the header that came with it: they may contradict
-    /// each other, or something that is held.
+    /// Returns a double-spend proof if an incoming entry or its `previous` header contradicts the
+    /// other, or a header that this device holds.
     pub(crate) fn proof_by(
         &self,
         replica: &Replica,
@@ -30,7 +30,8 @@ impl Wallet {
             .or_else(|| previous.into_iter().chain([&entry]).find_map(|it| self.proof_by_kept(it)))
     }
 
-    /// The proof that a header makes with one that the wallet keeps.
+    /// Returns a double-spend proof if `header` contradicts a header in the wallet's retained
+    /// records.
     fn proof_by_kept(&self, header: &Verified<SignedHeader>) -> Option<Verified<Proof>> {
         let claim = claim(&self.network, header);
         let mut kept = self.open.iter().chain(&self.kept).filter_map(|id| {
@@ -42,8 +43,8 @@ impl Wallet {
         Proof::new(&self.network, &held.verify(&self.network).ok()?, header)
     }
 
-    /// What the entries of an author claim that pay this device and that its bank has not decided, as
-    /// far as is known here, and the headers that came with them.
+    /// Returns the claims of an author's undecided payments to this device, and of the headers that
+    /// accompanied them.
     pub(super) fn undecided_of(&self, author: &AuthorId) -> Vec<Claim> {
         let undecided =
             self.open_records().filter(|it| it.author() == *author && it.is_undecided());
@@ -51,7 +52,7 @@ impl Wallet {
     }
 }
 
-/// What a record holds that its author has signed.
+/// Returns the headers in a history record that `author` signed.
 fn headers<'a>(
     record: &'a Record,
     author: &AuthorId,

@@ -6,7 +6,7 @@ use hundi_ledger::record::proof::Claim;
 use hundi_ledger::record::{Signed, Verified};
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
-/// Whether the replica holds what belongs under a key of an entry.
+/// Returns whether the replica holds the entry with this key, in its core or cache.
 pub(super) fn holds(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
     let Key::Entry(author, id) = key else { return false };
     let is_it = |claim: &Claim| claim.id == *id;
@@ -15,14 +15,14 @@ pub(super) fn holds(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
         .is_some_and(|known| known.cached().any(is_it) || known.entries().any(is_it))
 }
 
-/// Whether an entry is in the core, which sessions carry by themselves.
+/// Returns whether an entry is in the replicated core, which sync sessions spread automatically.
 pub(super) fn is_core(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
     let Key::Entry(author, id) = key else { return false };
     let known = replica.author(author, shelf);
     known.is_some_and(|known| known.entries().any(|claim| claim.id == *id))
 }
 
-/// The bank's word on an author's log, if it has effect.
+/// Returns the bank's current valid checkpoint for an author.
 pub(super) fn checkpoint<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,

@@ -24,7 +24,8 @@ use hundi_ledger::trust::VerifiedItem;
 use hundi_ledger::verdict::payee::{self, Case, DeferReason, Expected, Judgement};
 
 impl Wallet {
-    /// Answers an entry offered again with the verdict given before; false where there is none.
+    /// Resends the receipt for a payment that is offered again. Returns false if there is no
+    /// receipt yet.
     pub(super) fn repeat_answer(&mut self, id: &Hash, link: Option<LinkId>) -> bool {
         let record = self.records.get(id).filter(|record| !record.outgoing);
         let Some(record) = record else { return false };
@@ -34,7 +35,8 @@ impl Wallet {
         true
     }
 
-    /// What this device expects under the name that an entry gives.
+    /// Looks up the payment request, or for a refund the original payment, that an incoming entry
+    /// must match.
     fn expected(&self, id: &Hash, author: &AuthorId, plaintext: &Plaintext) -> Expected {
         match plaintext {
             Plaintext::Payment(body) => {
@@ -44,7 +46,7 @@ impl Wallet {
                 });
                 request.map_or(Expected::Unknown, |request| Expected::Request {
                     currency: request.currency,
-                    // Whether parts make up the sum is asked of all together.
+                    // For a multi-part payment, the amount is checked over all parts together.
                     amount: request.amount.filter(|_| sale.is_none()),
                     expires: request.expires,
                 })
@@ -67,7 +69,8 @@ impl Wallet {
         }
     }
 
-    /// Judges an entry that waits, and answers on `reply` what is not final.
+    /// Validates a pending payment. Signs a final verdict, or sends "no verdict yet" on the `reply`
+    /// link.
     pub(super) fn judge(
         &mut self,
         step: &mut Step<'_>,
@@ -83,8 +86,9 @@ impl Wallet {
         }
     }
 
-    /// Judges all parts of a sale before it signs anything: one that is refused refuses all, and one that waits has all wait. `reply`
-    /// is the part that was offered, and where.
+    /// Validates all parts of a multi-part payment before signing any verdict. If one is refused
+    /// all are, and if one must wait all do. `reply` is the part that was just offered, and its
+    /// link.
     pub(super) fn judge_sale(
         &mut self,
         step: &mut Step<'_>,
@@ -101,7 +105,8 @@ impl Wallet {
                 PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed
             ) || part.is_refused()
         };
-        // What comes after the request's end is left to the bank, as a whole payment is.
+        // If the first part arrived after the request expired, the bank decides, as for a
+        // single-part payment.
         let ends = self.requests.get(&sale.request).map_or(u32::MAX, |request| request.expires);
         let was_left = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
         let (mut refusal, mut waits) = (None, None);
@@ -122,7 +127,8 @@ impl Wallet {
             refusal = refusal.or(was_left.then_some(PayeeVerdict::RefusedMismatch));
         }
         let spoilt = parts.iter().any(is_nothing).then_some(PayeeVerdict::RefusedMismatch);
-        // Where the bank has decided all that is here, the payee was away: it keeps what is settled.
+        // If the bank has decided every part held here, the payee was offline and keeps the settled
+        // parts.
         if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
             return self.refuse_sale(step, replica, sale, verdict);
         }
@@ -136,7 +142,8 @@ impl Wallet {
         }
     }
 
-    /// Refuses every part that has no verdict, also what the bank has settled: all of the money returns.
+    /// Refuses every part without a verdict, including settled ones, so that the whole amount is
+    /// returned.
     pub(super) fn refuse_sale(
         &mut self,
         step: &mut Step<'_>,
@@ -159,7 +166,7 @@ impl Wallet {
         }
     }
 
-    /// What an entry that waits is worth by itself.
+    /// Evaluates one pending payment on its own, ignoring any other parts.
     fn judgement(&self, step: &Step<'_>, replica: &Replica, id: &Hash) -> Option<Judgement> {
         let waiting = self.waiting.get(id).filter(|_| !self.log.is_stopped())?;
         let author = waiting.entry.header().author;
@@ -168,7 +175,7 @@ impl Wallet {
             return Some(Judgement::Refuse(PayeeVerdict::RefusedRequest));
         }
         if decided.is_some() {
-            // A verdict would only give away what the payee is owed.
+            // The bank has already decided, so a verdict could only forfeit what the payee is owed.
             return Some(Judgement::NotNow(DeferReason::Decided));
         }
         let case = Case {
@@ -184,7 +191,7 @@ impl Wallet {
         Some(payee::judge_beside(&case, &self.undecided_of(&author)))
     }
 
-    /// Signs what is final, and answers the rest on `reply`.
+    /// Signs a receipt for a final judgement, or sends "no verdict yet" on the `reply` link.
     fn answer(
         &mut self,
         step: &mut Step<'_>,
@@ -225,7 +232,7 @@ impl Wallet {
         }
     }
 
-    /// Signs the one verdict on an entry, and sends it wherever its payer may be.
+    /// Signs the only receipt for a payment, and queues it for delivery to the payer.
     fn conclude(
         &mut self,
         step: &mut Step<'_>,
@@ -238,7 +245,7 @@ impl Wallet {
             return;
         };
         let secret = &self.keys.sealing;
-        // A bank whose sealing key nobody can seal to gets no verdicts.
+        // No receipt can be encrypted if the bank's key is invalid.
         let Ok(bank) = self.shared.agree(secret, &record.bank_sealing) else { return };
         let me = self.keys.author;
         let signer = seal::receipt::Signer { author: me, sealing: secret.public() };
@@ -285,7 +292,8 @@ impl Wallet {
         self.errands.extend(link.map(|link| WalletEffect::Reply { link, reply }));
     }
 
-    /// Judges again what waits and is about `subject`, or everything.
+    /// Revalidates the pending payments of one author or bank, or all of them if `subject` is
+    /// `None`.
     pub(super) fn judge_waiting(
         &mut self,
         step: &mut Step<'_>,
@@ -307,7 +315,8 @@ impl Wallet {
         }
     }
 
-    /// Judges again what waits, now and then: time alone may decide it.
+    /// Revalidates pending payments periodically, because the passage of time can change the
+    /// result.
     pub(crate) fn tick(&mut self, step: &mut Step<'_>, replica: &Replica) {
         if step.now_ms >= self.judged_ms.saturating_add(JUDGE_AGAIN_MS) {
             self.judged_ms = step.now_ms;
@@ -315,13 +324,14 @@ impl Wallet {
         }
     }
 
-    /// When that is due, if anything waits.
+    /// Returns when the next revalidation is due, if any payment is pending.
     pub(crate) fn due_ms(&self) -> Option<u64> {
         (!self.waiting.is_empty()).then(|| self.judged_ms.saturating_add(JUDGE_AGAIN_MS))
     }
 }
 
-/// A signed no, with what this device has heard of the payer's bank.
+/// Builds a refusal statement, with the newest freeze epoch and checkpoint number known from the
+/// payer's bank.
 fn refusal(
     replica: &Replica,
     shelf: &dyn Shelf,

@@ -17,7 +17,7 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::seal;
 
 impl Wallet {
-    /// The wallet of `keys`, none without them, from what is stored beside items: in any order.
+    /// Loads the wallet from its state rows, in any order. Returns `None` without `keys`.
     pub(crate) fn load(
         network: NetworkId,
         keys: Option<Keys>,
@@ -61,13 +61,13 @@ impl Wallet {
         }
     }
 
-    /// Everybody about whose entries there is something to bring to somebody, and this device itself.
+    /// Returns this device's author, and the authors of all entries that the wallet retains.
     pub(crate) fn authors(&self) -> impl Iterator<Item = AuthorId> {
         let kept = self.kept_keys().filter_map(|key| key.author());
         self.open_records().map(Record::author).chain(kept).chain([self.keys.author])
     }
 
-    /// What a wallet keeps in memory beside its stored state, once the replica is there.
+    /// Rebuilds the wallet's in-memory state, once the replica is loaded.
     pub(crate) fn restore(
         &mut self,
         replica: &Replica,
@@ -96,13 +96,14 @@ impl Wallet {
                 self.waiting.insert(record.id, waiting);
             }
         }
-        // A store older than its key's own entries: this device must not go on where it left off.
+        // If the key has signed entries that the log lacks, the store was rolled back, and signing
+        // again could double-spend.
         if self.is_used_elsewhere(replica, shelf) {
             self.log.stop();
         }
     }
 
-    /// The waiting entry of a stored record, opened anew.
+    /// Reads, decrypts and verifies the stored entry of a record, to make it pending again.
     pub(super) fn reopen(
         &mut self,
         replica: &Replica,

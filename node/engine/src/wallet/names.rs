@@ -1,7 +1,7 @@
-//! The verified names of this device's owner and of the people it has traded with.
+//! The bank-verified names of this device's owner and its counterparties.
 //!
-//! A name comes in a card, which is never relayed: from the bank, in a payment request, or from the
-//! payer. Grants of earlier releases carry names too, and are kept in the same way.
+//! A name arrives in a signed *card* from the bank, in a payment request or from the payer, and is
+//! never relayed. Grants of earlier releases also carry names, and are stored in the same way.
 
 use super::Wallet;
 use crate::error::LoadError;
@@ -26,7 +26,7 @@ pub(super) const NAME_PREFIX: &[u8] = b"name/";
 #[derive(Default)]
 pub(super) struct Names {
     stored: BTreeMap<AuthorId, Signed<Grant>>,
-    /// Cards of strangers, in case a payment follows.
+    /// Recent cards of authors who are not counterparties yet, in case a payment follows.
     heard: VecDeque<Signed<Grant>>,
     parties: BTreeSet<AuthorId>,
     /// Parties whose names have yet to be looked up.
@@ -67,7 +67,8 @@ impl Names {
 }
 
 impl Wallet {
-    /// Takes a verified card.
+    /// Stores a verified name card if it is this device's or a counterparty's, and otherwise caches
+    /// it in memory.
     pub(crate) fn take_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) {
         if card.author == self.keys.author || self.names.parties.contains(&card.author) {
             self.names.store(step, card);
@@ -79,7 +80,7 @@ impl Wallet {
         }
     }
 
-    /// Stores the names of the parties to new payments.
+    /// Persists the names of new counterparties.
     pub(crate) fn keep_names(&mut self, step: &mut Step<'_>, replica: &Replica) {
         for party in core::mem::take(&mut self.names.new_parties) {
             let heard = self.names.heard.iter().filter(|card| card.author == party);
@@ -91,7 +92,7 @@ impl Wallet {
         }
     }
 
-    /// The signed record that names an author, if it has a name.
+    /// Returns the bank-signed record of an author's name, if there is one.
     pub(crate) fn name_record(
         &self,
         replica: &Replica,
@@ -105,7 +106,7 @@ impl Wallet {
         record.filter(|record| record.display_name.is_some())
     }
 
-    /// The name of an author, as its bank has verified it.
+    /// Returns an author's bank-verified name.
     pub(crate) fn name(
         &self,
         replica: &Replica,
@@ -115,30 +116,30 @@ impl Wallet {
         self.name_record(replica, shelf, author)?.display_name.as_deref().map(String::from)
     }
 
-    /// This device's card as an encoded item, if its owner shows a name.
+    /// Returns this device's name card as an encoded item, if its owner shows a name.
     pub(crate) fn own_card(&self) -> Option<Vec<u8>> {
         let card = self.names.stored.get(&self.keys.author);
         let card = card.filter(|card| card.is_card() && card.display_name.is_some())?;
         Some(Item::Grant(card.clone()).encode())
     }
 
-    /// The payee of a payment that this device has made.
+    /// Returns the payee of an outgoing payment.
     pub(crate) fn payee_of(&self, id: &Hash) -> Option<AuthorId> {
         Some(self.records.get(id).filter(|record| record.outgoing)?.party?.author)
     }
 
-    /// The payer of a payment that this device has accepted.
+    /// Returns the payer of an incoming payment, if this device accepted it.
     pub(crate) fn accepted_from(&self, id: &Hash) -> Option<AuthorId> {
         let record = self.records.get(id).filter(|record| !record.outgoing)?;
         Some(record.party.filter(|_| record.verdict == Some(PayeeVerdict::Accepted))?.author)
     }
 
-    /// Whether this device has paid `payee`, and the bank has yet to decide that payment.
+    /// Returns whether an outgoing payment to `payee` is still open.
     pub(crate) fn is_paying(&self, payee: &AuthorId) -> bool {
         self.open.iter().any(|id| self.payee_of(id) == Some(*payee))
     }
 
-    /// This device's card, sealed for the payee of one of its payments.
+    /// Returns this device's name card, encrypted for the payee of the payment `id`.
     pub(crate) fn sealed_card(&self, id: &Hash) -> Option<Message> {
         let party = self.records.get(id)?.party?;
         let shared = self.keys.sealing.agree(&party.sealing).ok()?;
@@ -146,7 +147,7 @@ impl Wallet {
         Some(Message::Card { party: party.author, sealed })
     }
 
-    /// Opens the card that a payer has sealed for this device.
+    /// Decrypts a name card that a payer encrypted for this device.
     pub(crate) fn open_card(
         &self,
         payer: &AuthorId,
@@ -158,7 +159,7 @@ impl Wallet {
     }
 }
 
-/// The newest of an author's grants that has a display name.
+/// Returns the newest of an author's grants that has a display name.
 pub(crate) fn named_grant(
     replica: &Replica,
     shelf: &dyn Shelf,

@@ -15,7 +15,7 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sync::TAG_ITEM;
 
 impl Wallet {
-    /// The message that offers a payment of this device to its payee; none once that has answered.
+    /// Returns the encoded offer of an outgoing payment, or `None` once its payee has answered.
     pub(crate) fn offer_of(
         &self,
         replica: &Replica,
@@ -25,8 +25,9 @@ impl Wallet {
         Some(Message::Offer(self.draft_offer(replica, shelf, id)?).encode())
     }
 
-    /// The offer for a link that only the payee reads. It includes this device's card, last, so that
-    /// an earlier release has the bulletin by which to discard it.
+    /// Returns the offer for a link that only the payee reads. It includes this device's name card,
+    /// placed last so that an earlier release first gets the bulletin that makes it discard the
+    /// card.
     pub(crate) fn private_offer_of(
         &self,
         replica: &Replica,
@@ -41,12 +42,13 @@ impl Wallet {
         Some(Message::Offer(offer).encode())
     }
 
-    /// The offers of undecided payments without an answer, for a link that has come up.
+    /// Returns the offers of unanswered, unsettled payments, to send on a new link.
     pub(crate) fn unanswered_offers(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         self.offers_where(replica, shelf, |record| !record.awaits_only_payee())
     }
 
-    /// The offers of settled payments that `payee` has not answered. Nobody else would take them.
+    /// Returns the offers of settled payments that `payee` has not answered. Other peers would not
+    /// carry them.
     pub(crate) fn settled_offers(
         &self,
         replica: &Replica,
@@ -68,8 +70,8 @@ impl Wallet {
         due.take(OFFERS_PER_LINK_MAX).filter_map(|id| self.offer_of(replica, shelf, id)).collect()
     }
 
-    /// An offer of an own payment, with all that its payee needs to judge it; none once it is
-    /// answered.
+    /// Builds the offer of an outgoing payment, with all records needed to validate it. Returns
+    /// `None` once it is answered.
     pub(super) fn draft_offer(
         &self,
         replica: &Replica,
@@ -83,7 +85,7 @@ impl Wallet {
         offer::compose(replica, shelf, &record.signed.header, previous, entry)
     }
 
-    /// What the other party of a payment needs, as messages: what it needs least often last.
+    /// See [`crate::Engine::handover_of`].
     pub(crate) fn handover_of(
         &self,
         replica: &Replica,
@@ -99,7 +101,8 @@ impl Wallet {
                 records.extend(fresh.cloned().collect::<Vec<_>>());
                 messages.push(Message::Offer(Offer { records: List::default(), ..offer }).encode());
             }
-            // Whoever has heard of the payer lacks its newest grant and checkpoint, and only strangers the rest.
+            // A payee that knows the payer usually lacks only its newest grant and checkpoint, so
+            // certificates and bulletins go last.
             let is_certificate = |item: &&List<u8, _>| {
                 matches!(
                     Item::decode(&self.network, item),
@@ -107,7 +110,8 @@ impl Wallet {
                 )
             };
             let (rare, usual): (Vec<_>, Vec<_>) = records.iter().partition(is_certificate);
-            // The card goes before them, because a payee stops reading once it can judge.
+            // The name card precedes those records, because a payee stops scanning once it can
+            // validate the payment.
             messages.extend(self.own_card().filter(|_| !messages.is_empty()).map(|it| tagged(&it)));
             messages.extend(usual.into_iter().chain(rare).map(|item| tagged(item)));
             return (!messages.is_empty()).then_some(messages);

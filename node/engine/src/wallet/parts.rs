@@ -18,22 +18,22 @@ use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payer::{self, SpendError};
 
-/// What the parts of one payment have in common.
+/// Identifies a multi-part payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub(super) struct Sale {
     pub(super) payer: AuthorId,
     pub(super) request: RequestId,
-    /// The sequence number of its first part.
+    /// The sequence number of the first part.
     pub(super) first: u32,
     pub(super) whole: Amount,
 }
 
-/// Under it and an entry's id is stored which sale that is a part of.
+/// Prefix of the state rows that map an entry id to its multi-part payment.
 pub(super) const PART_PREFIX: &[u8] = b"part/";
 
 impl Wallet {
-    /// The parts that pay as much as they can of a sum, the older grant first. The bank's bound for one payment holds for all
-    /// together.
+    /// Splits as much of `sum` as possible into parts, using the older grant first. The bank's
+    /// per-payment cap applies to their total.
     pub(super) fn parts_for(
         &self,
         replica: &Replica,
@@ -66,7 +66,7 @@ impl Wallet {
         parts
     }
 
-    /// Fails unless these sums can be promised one after another.
+    /// Checks that these amounts can be paid one after another.
     pub(super) fn can_promise(
         &self,
         step: &Step<'_>,
@@ -80,14 +80,16 @@ impl Wallet {
         })
     }
 
-    /// Has a copy of the log go on as it would after such a promise; false if it cannot.
+    /// Appends an unsigned payment to a scratch copy of the log. Returns false if the log rejects
+    /// it.
     fn as_if_signed(&self, log: &mut Log, grant: &Grant, sum: Amount) -> bool {
         let header = log.draft(Kind::PAYMENT, grant.serial, sum, 0);
         header.is_ok_and(|header| log.append(Claim::of(&header, header.id(&self.network))))
     }
 
-    /// The sale of which an entry that has arrived is a part. One that would make it more than it says, or pays another sum than was
-    /// asked for, stands alone.
+    /// Returns the multi-part payment that an incoming entry belongs to. The entry is treated as
+    /// standalone if it would exceed the declared total, or if that total differs from the
+    /// requested amount.
     pub(super) fn sale_of(&self, arrived: &PendingPayment) -> Option<Sale> {
         if let Some(sale) = self.parts.get(&arrived.entry.id()) {
             return Some(*sale);
@@ -103,7 +105,7 @@ impl Wallet {
         (fits && header.amount < whole && asked.is_none_or(|asked| asked == whole)).then_some(sale)
     }
 
-    /// Notes for good that an entry is a part of a sale.
+    /// Persists and indexes that an entry is part of a multi-part payment.
     pub(super) fn join(&mut self, step: &mut Step<'_>, id: Hash, sale: Sale) {
         step.put_state([PART_PREFIX, &id.0].concat(), &sale);
         self.index_part(id, sale);
@@ -114,7 +116,7 @@ impl Wallet {
         self.sales.entry(sale).or_default().insert(id);
     }
 
-    /// Forgets that, with the entry.
+    /// Removes an entry from its multi-part payment, if it has one.
     pub(super) fn leave(&mut self, step: &mut Step<'_>, id: &Hash) {
         let Some(sale) = self.parts.remove(id) else { return };
         step.delete_state([PART_PREFIX, &id.0].concat());
@@ -123,7 +125,7 @@ impl Wallet {
         }
     }
 
-    /// The parts of a sale that are here, in their order.
+    /// Returns the known parts of a multi-part payment, in log order.
     pub(super) fn parts_of(&self, sale: &Sale) -> Vec<&Record> {
         let ids = self.sales.get(sale).into_iter().flatten();
         let mut parts: Vec<&Record> = ids.filter_map(|id| self.records.get(id)).collect();
@@ -131,12 +133,13 @@ impl Wallet {
         parts
     }
 
-    /// Whether a part of a sale has not arrived.
+    /// Returns whether any part of a multi-part payment is missing.
     pub(super) fn lacks_part(&self, sale: &Sale) -> bool {
         total(&self.parts_of(sale)) < sale.whole
     }
 
-    /// An entry and those that were signed with it, in their order: the parts of a payment, or what returns them.
+    /// Returns a record and those signed with it, in log order: all parts of a payment, or of its
+    /// refund.
     pub(super) fn together<'a>(&'a self, record: &'a Record) -> Vec<&'a Record> {
         let (paid, is_refund) = match &record.purpose {
             Purpose::Refund { original } => (original, true),
@@ -156,12 +159,12 @@ impl Wallet {
     }
 }
 
-/// What entries move together.
+/// Returns the total amount of these records.
 pub(super) fn total(records: &[&Record]) -> Amount {
     sum(records.iter().map(|record| record.sum))
 }
 
-/// A sum that is only compared or shown: beyond the largest one it stays that.
+/// Adds amounts, saturating at the maximum. Use it only for comparison or display.
 pub(super) fn sum(amounts: impl Iterator<Item = Amount>) -> Amount {
     amounts.fold(Amount::ZERO, |sum, amount| sum.add(amount).unwrap_or(Amount::MAX))
 }

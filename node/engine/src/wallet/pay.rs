@@ -92,7 +92,8 @@ impl Wallet {
         self.offer_all(&made)
     }
 
-    /// The parts of a sum that one promise cannot be, for that reason. Where several cannot either, it says how much they can.
+    /// Splits an amount that failed with `error` as a single entry. If splitting fails too, the
+    /// error reports the most that can be paid in parts.
     fn in_parts(
         &self,
         step: &Step<'_>,
@@ -112,7 +113,8 @@ impl Wallet {
         }
     }
 
-    /// Offers the entries of a payment, which goes by the first one's id.
+    /// Queues an offer for each part of a payment. Returns the first part's id, which identifies
+    /// the payment.
     fn offer_all(&mut self, entries: &[Hash]) -> Result<Hash, PayError> {
         self.errands.extend(entries.iter().copied().map(WalletEffect::Offer));
         entries.first().copied().ok_or(PayError::ZeroAmount)
@@ -153,7 +155,7 @@ impl Wallet {
         self.ask_under(step, replica, &grant, limit)
     }
 
-    /// The newest payment made for a request of its payee.
+    /// Returns the newest payment that this device made for a request.
     fn payment_for(&self, request: &PaymentRequest) -> Option<&Record> {
         let of_request = |record: &&Record| {
             let payment = matches!(
@@ -166,7 +168,7 @@ impl Wallet {
     }
 }
 
-/// Fails if a grant is not for what a request asks.
+/// Checks that a grant's currency and policy allow paying a request.
 fn allows(grant: &Grant, request: &PaymentRequest, category: u8) -> Result<(), PayError> {
     if grant.currency != request.currency {
         return Err(PayError::Currency { asked: request.currency, granted: grant.currency });

@@ -15,129 +15,137 @@ use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payee::DeferReason;
 use hundi_ledger::verdict::payer;
 
-/// How sure it is that a payment's payee has the money.
+/// How certain it is that the payee of a payment will get the money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PaymentAssurance {
-    /// Nothing has been verified yet, or it came to nothing.
+    /// The payment has not been accepted, or has failed.
     None,
-    /// Accepted, but under a bearer grant (somebody else may have been faster), or its payer has
-    /// been proven to contradict itself or frozen since.
+    /// The payment was accepted but is at risk. Either it is under a bearer grant, which another
+    /// payee may claim first, or its payer has since been frozen or proven to double-spend.
     Unsure,
-    /// Everything that can be checked offline holds.
+    /// The payment passed every check that is possible offline.
     Verified,
-    /// Verified, and this many other certified peers carry it.
+    /// The payment is verified, and this many other certified peers hold a copy for the bank.
     Carried(usize),
-    /// The bank has settled it: final.
+    /// The bank has settled the payment.
     Settled,
 }
 
-/// One payment, refund, or other entry of the wallet, for people.
+/// One payment, refund or other entry in the wallet's history, from [`crate::Engine::history`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PaymentView {
     /// The entry's id.
     pub id: Hash,
-    /// Signed here; otherwise it pays this device.
+    /// Whether this device signed the entry. If false, the entry pays this device.
     pub outgoing: bool,
-    /// What it is for.
+    /// The kind of entry, with its details.
     pub purpose: Purpose,
-    /// Where it stands.
+    /// The entry's current state.
     pub state: PaymentState,
-    /// How sure it is.
+    /// How certain it is that the payee will get the money.
     pub sureness: PaymentAssurance,
-    /// The other party; none where it pays nobody.
+    /// The counterparty, or `None` if the entry moves no money.
     pub party: Option<AuthorId>,
-    /// The other party's name as its bank has verified it.
+    /// The counterparty's bank-verified name, if known.
     pub name: Option<String>,
-    /// What moves, in minor units of `currency`.
+    /// The amount transferred, in minor units of `currency`.
     pub sum: Amount,
-    /// The currency.
+    /// The currency of `sum`.
     pub currency: Currency,
-    /// The memo.
+    /// The note attached to the entry, which may be empty.
     pub memo: String,
-    /// The sequence number in its author's log.
+    /// The entry's sequence number in its author's log.
     pub sequence: u32,
-    /// The grant it is under.
+    /// The serial of the grant under which the entry was signed.
     pub serial: Serial,
-    /// Whether no grant has promised it: the account of a refund's author pays it, once that holds so much.
+    /// Whether this is a refund that spends no offline limit. It is paid from its author's account,
+    /// once that has enough funds.
     pub is_unpromised: bool,
-    /// Whether it pays its own author: money of the limit goes back to the account.
+    /// Whether this is a recall: a payment to this device itself, which moves money from the
+    /// offline limit back to the account.
     pub is_recall: bool,
-    /// The entries that make one payment or refund with it, itself among them, in their order; none where it stands alone.
+    /// The ids of all parts of a multi-part payment or refund, including this entry, in order.
+    /// Empty for a standalone entry.
     pub parts: Vec<Hash>,
-    /// Whether more of those may still come.
+    /// Whether a part of the payment is missing and may still arrive.
     pub lacks_part: bool,
-    /// The payee's final verdict, when known.
+    /// The payee's final verdict, if known.
     pub verdict: Option<PayeeVerdict>,
-    /// Why there is no final verdict yet, when known.
+    /// The reason that the payee has no final verdict yet, if known.
     pub not_now: Option<DeferReason>,
-    /// What the bank has decided, when known.
+    /// The bank's decision, if known.
     pub outcome: Option<Outcome>,
-    /// The refund of this payment, and what it returns.
+    /// The id of this payment's newest refund and the total refunded, excluding failed refunds.
     pub refund: Option<(Hash, Amount)>,
-    /// When its author says to have signed it, Unix seconds.
+    /// The signing time claimed by the entry's author, in Unix seconds.
     pub signed_at: u32,
-    /// Until when its author's bank has to have it, Unix seconds.
+    /// The deadline for the entry to reach its author's bank, in Unix seconds.
     pub claim_until: u32,
-    /// When this device signed or first saw it, Unix seconds.
+    /// When this device signed or first saw the entry, in Unix seconds.
     pub first_at: u32,
-    /// When the verdict was given or arrived, Unix seconds.
+    /// When this device gave or received the payee's verdict, in Unix seconds.
     pub verdict_at: Option<u32>,
-    /// When the outcome arrived, Unix seconds.
+    /// When this device received the bank's decision, in Unix seconds.
     pub outcome_at: Option<u32>,
 }
 
-/// The grant in use, for people.
+/// A spending grant in force, and what can still be paid under it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GrantView {
-    /// Its serial.
+    /// The grant's serial number.
     pub serial: Serial,
-    /// What it lets promise in all.
+    /// The total that may be spent under the grant.
     pub limit: Amount,
-    /// What is left to promise.
+    /// The unspent part of `limit`.
     pub left: Amount,
-    /// What one payment may promise now, with the unsettled entries that stand before it; 0 when
-    /// nothing can be promised now.
+    /// The most that one entry can pay now, allowing for earlier unsettled entries. Zero if none
+    /// can be paid.
     pub cap: Amount,
-    /// How many more entries may be signed under it before the bank has decided any.
+    /// The number of further entries that can be signed before the bank must decide earlier ones.
     pub payments_left: u32,
-    /// Payees refuse after it, Unix seconds.
+    /// The time after which payees refuse payments under the grant, in Unix seconds.
     pub expiry: u32,
-    /// The bank honours until, Unix seconds.
+    /// The deadline for payments under the grant to reach the bank, in Unix seconds.
     pub claim_until: u32,
 }
 
-/// What a wallet has, in minor units of its one currency.
+/// A wallet's offline limit and payment totals, from [`crate::Engine::balance`]. Amounts are in
+/// minor units of `currency`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Balance {
-    /// The author's currency; none before it is enrolled.
+    /// The wallet's only currency, or `None` until the device is enrolled.
     pub currency: Option<Currency>,
-    /// The newest grant in force, if there is one.
+    /// The newest spending grant in force, if any.
     pub grant: Option<GrantView>,
-    /// All that are in force: what they let promise adds up, but for one payment.
+    /// All spending grants in force, oldest first. Their limits add up, but their per-payment caps
+    /// do not.
     pub grants: Vec<GrantView>,
-    /// The most that can be paid now to a payee who takes parts.
+    /// The most that can be paid now to a payee that accepts multi-part payments.
     pub in_parts: Amount,
-    /// The limit that its owner asked for and the bank has not answered.
+    /// The offline limit that the owner has requested, while the bank has neither granted nor
+    /// refused it.
     pub asked: Option<Amount>,
-    /// Whether its owner has ended the limit, and the bank has granted nothing since.
+    /// Whether the owner has closed the offline limit, and the bank has granted nothing since.
     pub ended: bool,
-    /// Whether the key is frozen or has contradicted itself: payees refuse whatever it promises.
+    /// Whether the key is frozen or proven to have double-spent, so that payees refuse its
+    /// payments.
     pub barred: bool,
-    /// Whether the bank has enrolled it and never let it promise anything, as far as it knows.
+    /// Whether, as far as this device knows, the bank has never given it a spending grant.
     pub receives_only: bool,
-    /// Promised by this wallet and not decided yet: payments, and refunds that spend the grant.
+    /// Total of the undecided outgoing payments and refunds that spend the offline limit, excluding
+    /// recalls.
     pub promised: Amount,
-    /// Refunds promised out of received payments or the account, not decided yet.
+    /// Total of the undecided outgoing refunds that are funded from received payments or the
+    /// account instead.
     pub refunds_promised: Amount,
-    /// Received and verified, refunds to this wallet included, not settled yet.
+    /// Total of the incoming payments and refunds that are accepted but not settled yet.
     pub received_verified: Amount,
-    /// Received and settled: in the account at the bank.
+    /// Total of the incoming payments and refunds that the bank has settled into the account.
     pub received_settled: Amount,
 }
 
 impl Wallet {
-    /// Whether a payment request of this device waits for a payment at `now` (Unix seconds): not
-    /// expired, and standing or not accepted yet.
+    /// See [`crate::Engine::awaits_payment`].
     pub(crate) fn awaits_payment(&self, request: &RequestId, now: u32) -> bool {
         let held = self.requests.get(request);
         held.is_some_and(|request| request.answered.is_none() && now <= request.expires)
@@ -149,13 +157,12 @@ impl Wallet {
         Some(open.amount.unwrap_or_default())
     }
 
-    /// The sequence number of the newest payment of this device that has no answer of its payee yet,
-    /// and may still get one.
+    /// See [`crate::Engine::awaits_answer`].
     pub(crate) fn awaits_answer(&self) -> Option<u32> {
         self.unanswered.last_key_value().map(|(sequence, _)| *sequence)
     }
 
-    /// What the wallet has at `now` (Unix seconds).
+    /// Computes the balance at `now` (Unix seconds).
     pub(crate) fn balance(&self, replica: &Replica, shelf: &dyn Shelf, now: u32) -> Balance {
         let me = self.keys.author;
         let barred = replica.is_proven(&me) || replica.is_frozen(&me);
@@ -214,7 +221,7 @@ impl Wallet {
         GrantView { serial, limit, left, cap, payments_left, expiry, claim_until }
     }
 
-    /// Every entry of the wallet, newest first.
+    /// Returns every entry that the wallet has signed or received, newest first.
     pub(crate) fn history(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<PaymentView> {
         let mut records: Vec<&Record> = self.records.values().collect();
         records
@@ -222,7 +229,7 @@ impl Wallet {
         records.into_iter().map(|record| view(self, replica, shelf, record)).collect()
     }
 
-    /// One entry of the wallet.
+    /// Returns the history record of one entry.
     pub(crate) fn payment(
         &self,
         replica: &Replica,

@@ -19,12 +19,13 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payer::{self, SpendError};
 
-/// Nobody has asked for it.
+/// The placeholder request id of a recall, which pays no request.
 const NO_REQUEST: RequestId = RequestId([0; 8]);
 
 impl Wallet {
-    /// Has so much on its way back to the account, and returns the entries that bring it, oldest first. What the bank has not decided
-    /// yet counts: asking twice recalls nothing twice. Nothing is signed unless all of it can be.
+    /// Ensures that undecided recalls add up to at least `amount`, and returns their entry ids,
+    /// oldest first. Existing ones count, so a retry is idempotent. Nothing is signed unless the
+    /// whole amount can be recalled.
     pub(crate) fn recall(
         &mut self,
         step: &mut Step<'_>,
@@ -42,7 +43,8 @@ impl Wallet {
         Ok(entries)
     }
 
-    /// The older grant first: the first entry under a newer one ends it.
+    /// Splits a recall across grants, oldest first, because the first entry under a newer grant
+    /// closes the older ones.
     fn parts_to_recall(
         &self,
         step: &Step<'_>,
@@ -59,11 +61,12 @@ impl Wallet {
         let (mut rest, mut parts) = (amount, Vec::new());
         for grant in payer::grants_in_use(replica, step, &self.log, step.now()) {
             let part = rest.min(payer::left(&self.log, grant));
-            // What is granted to a bearer, or for some payees only, is not the account's.
+            // Bearer grants and grants restricted by a policy cannot be recalled to the account.
             if part.is_zero() || grant.is_bearer() || grant.policy.is_some() {
                 continue;
             }
-            // What payees would refuse the bank takes; but whoever has heard of another device with this key signs nothing.
+            // Only `Barred` matters here: the bank accepts amounts that payees would refuse, but a
+            // key known to be cloned must not sign.
             if payer::may_promise(replica, step, &self.log, grant, part) == Err(SpendError::Barred)
             {
                 return Err(PayError::Barred);
@@ -96,7 +99,7 @@ impl Wallet {
             memo: Text::default(),
         };
         let id = self.sign(step, draft)?;
-        // Its payee has nothing to answer, and so it is offered to nobody.
+        // A recall needs no receipt, so mark it as accepted instead of offering it.
         if let Some(record) = self.records.get(&id).cloned() {
             let verdict = Some(PayeeVerdict::Accepted);
             self.record_changed(step, replica, Record { verdict, ..record });

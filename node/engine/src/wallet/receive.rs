@@ -20,24 +20,24 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::seal::{self, DecryptedBody};
 use hundi_ledger::verdict::payee::DeferReason;
 
-/// What the wallet sees in an entry that has arrived, before anybody has verified it.
+/// How an incoming entry concerns the wallet, determined before its signature is verified.
 #[derive(Default)]
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum EntryRelevance {
-    /// Nothing that concerns it.
+    /// The entry needs no action from the wallet.
     #[default]
     Others,
-    /// A payment that it has answered, and answers once more.
+    /// A payment that was already answered. Its receipt is sent again.
     Answered,
-    /// Its own key, but an entry that this device has not signed.
+    /// An entry under this device's key that this device did not sign.
     Foreign,
     /// A payment to this device.
     Paid(DecryptedBody),
 }
 
 impl Wallet {
-    /// Looks at an entry, and answers on the link on which it is offered if there is a verdict already. What is held
-    /// and not offered it has seen before.
+    /// Classifies an entry, and resends its receipt if it is offered again. A held entry that is
+    /// not being offered was classified before, so it is not decrypted again.
     pub(crate) fn look(
         &mut self,
         replica: &Replica,
@@ -59,7 +59,7 @@ impl Wallet {
         self.open_entry(replica, shelf, entry).map_or(EntryRelevance::Others, EntryRelevance::Paid)
     }
 
-    /// Opens an entry as its payee; none when it does not pay this device.
+    /// Decrypts an entry as its payee. Returns `None` if it does not pay this device.
     pub(crate) fn open_entry(
         &mut self,
         replica: &Replica,
@@ -74,7 +74,8 @@ impl Wallet {
         let (trust, bank_time) = (replica.trust(), replica.bank_time(header.author.bank));
         let author = replica.author(&header.author, shelf)?;
         let grant = author.grant_in_effect(trust, bank_time, header.serial).or_else(|| {
-            // What is decided may be older than any grant for payments: all name the same sealing key.
+            // A decided entry may outlive its spending grant. The enrolment grant has the same
+            // encryption key.
             self.decided(replica, shelf, entry)?;
             author.grant_in_effect(trust, bank_time, Serial::ENROLMENT)
         })?;
@@ -84,7 +85,7 @@ impl Wallet {
         (opened.plaintext.payee() == Some(self.keys.author)).then_some(opened)
     }
 
-    /// Takes a verified entry that pays this device, and that came from `source`.
+    /// Records and validates a verified incoming payment that arrived on `source`.
     pub(crate) fn receive(
         &mut self,
         step: &mut Step<'_>,
@@ -113,7 +114,8 @@ impl Wallet {
             }
             return self.judge(step, replica, &id, link);
         }
-        // Nothing is left to judge, but for what the payee has said already: it does not take this.
+        // A decided payment needs no verdict, unless it is settled but unwanted and must be
+        // refused.
         let decided = self.decided(replica, step, &arrived.entry);
         let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(&arrived);
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {
@@ -144,8 +146,8 @@ impl Wallet {
         self.judge(step, replica, &id, link);
     }
 
-    /// Makes room: whoever has most waiting loses the oldest. It is judged again if it is offered
-    /// again.
+    /// Evicts the oldest pending payment of the payer with the most. It is validated again if it is
+    /// offered again.
     fn drop_waiting(&mut self, step: &mut Step<'_>, replica: &Replica) {
         let mut by_author: BTreeMap<AuthorId, (usize, Reverse<(u32, Hash)>)> = BTreeMap::new();
         for (id, waiting) in &self.waiting {
@@ -170,7 +172,8 @@ impl Wallet {
     }
 }
 
-/// What is kept of an entry that has arrived; none where nothing is known of its payer.
+/// Builds the history record of an incoming payment. Returns `None` if no grant of its payer is
+/// held.
 pub(super) fn received_record(
     step: &Step<'_>,
     replica: &Replica,

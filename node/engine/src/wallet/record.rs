@@ -15,7 +15,7 @@ use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::verdict::payee::DeferReason;
 
-/// The other party.
+/// The counterparty of a payment, with its encryption key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct Party {
     pub(super) author: AuthorId,
@@ -25,17 +25,17 @@ pub(super) struct Party {
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct Record {
     pub(super) id: Hash,
-    /// Signed by this device, not paying it.
+    /// Whether this device signed the entry. If false, the entry pays this device.
     pub(super) outgoing: bool,
     pub(super) signed: SignedHeader,
-    /// The header before it, where the payer sent it.
+    /// The header of the preceding log entry, if the payer sent it.
     pub(super) previous: Option<SignedHeader>,
-    /// None where it pays nobody.
+    /// The counterparty, or `None` if the entry moves no money.
     pub(super) party: Option<Party>,
-    /// The sealing key of its author's bank, for this entry.
+    /// The bank's encryption key for this entry.
     pub(super) bank_sealing: SealingKey,
     pub(super) currency: Currency,
-    /// What moves, also where the entry does not spend its own grant.
+    /// The amount transferred, even if the entry does not spend its grant.
     pub(super) sum: Amount,
     pub(super) purpose: Purpose,
     pub(super) memo: Text<MEMO_BYTES_MAX>,
@@ -45,23 +45,23 @@ pub(super) struct Record {
     pub(super) not_now: Option<DeferReason>,
     pub(super) unsure: bool,
     pub(super) outcome: Option<Outcome>,
-    /// The receipt: its id and, as an item, its bytes.
+    /// The receipt's id and encoded item.
     pub(super) receipt: Option<(Hash, Vec<u8>)>,
-    /// The newest refund of this payment that stands.
+    /// The newest refund of this payment that has not failed.
     pub(super) refund: Option<Hash>,
-    /// What of this payment has been returned, by refunds that stand.
+    /// The total refunded, excluding failed refunds.
     pub(super) returned: Amount,
     pub(super) carriers: Vec<AuthorId>,
-    /// When this device signed or first saw it, Unix seconds.
+    /// When this device signed or first saw the entry, in Unix seconds.
     pub(super) first_at: u32,
     pub(super) verdict_at: Option<u32>,
     pub(super) outcome_at: Option<u32>,
-    /// Bank time has run out for it: nothing about it is brought to anybody any more.
+    /// Whether the claim period has expired in bank time, so that the entry is no longer forwarded.
     pub(super) ended: bool,
 }
 
 impl Record {
-    /// Of an entry that this device has just signed (`outgoing`) or received, under `grant`.
+    /// Creates the record of an entry that this device has just signed (`outgoing`) or received.
     pub(super) fn new(
         outgoing: bool,
         entry: &Entry,
@@ -105,60 +105,62 @@ impl Record {
         self.signed.header.author
     }
 
-    /// Whether it pays its own author: money of the limit goes back to the account.
+    /// Returns whether this is a recall: a payment to this device itself, which returns offline
+    /// funds to the account.
     pub(super) fn is_recall(&self) -> bool {
         self.outgoing && self.party.is_some_and(|party| party.author == self.author())
     }
 
-    /// The same, and the bank has not decided it yet.
+    /// Returns whether this is a recall that the bank has not decided yet.
     pub(super) fn is_on_way_back(&self) -> bool {
         self.is_recall() && self.is_undecided()
     }
 
-    /// Whether the bank may still decide it.
+    /// Returns whether the bank may still decide the entry.
     pub(super) fn is_undecided(&self) -> bool {
         matches!(self.outcome, None | Some(Outcome::Contested))
             && self.state != PaymentState::Lapsed
     }
 
-    /// Whether this device still has something to bring to somebody: until then the receipt stays in the store as
-    /// well, whatever the replica forgets. To the bank, what it may still decide, and
-    /// a signed refusal of what it has settled, because a refusal wins whenever it arrives; to a
-    /// payee that was not there, the payment that it has been credited with.
+    /// Returns whether this device still has something to deliver for the entry. Until then its
+    /// receipt stays in the store too.
+    ///
+    /// The bank needs an undecided entry, and the refusal of a settled one, since a refusal applies
+    /// whenever it arrives. A payee that was offline needs the settled payment.
     pub(super) fn is_open(&self) -> bool {
         let unheard = self.outgoing && self.party.is_some() && self.verdict.is_none();
         let settled = self.outcome == Some(Outcome::Settled);
         self.is_undecided() || settled && !self.ended && (self.is_refused() || unheard)
     }
 
-    /// Whether the entry stays in the store: until claims under its grant end, whatever the bank has decided. Books
-    /// that were lost are made again of what payers and payees have.
+    /// Returns whether the entry must stay in the store. Payments stay until their claim period
+    /// ends, so that a bank can rebuild a lost journal from its customers' copies.
     pub(super) fn is_kept(&self) -> bool {
         self.is_open() || !self.ended && self.party.is_some()
     }
 
-    /// Whether it waits for this device's own verdict.
+    /// Returns whether this is an incoming payment that awaits this device's verdict.
     pub(super) fn is_waiting(&self) -> bool {
         !self.outgoing && self.verdict.is_none() && self.is_undecided()
     }
 
-    /// Whether this device has promised it and its payee has given no final verdict.
+    /// Returns whether this is an outgoing payment that awaits its payee's verdict.
     pub(super) fn is_unanswered(&self) -> bool {
         self.outgoing && self.party.is_some() && self.verdict.is_none() && self.is_open()
     }
 
-    /// Whether the bank has settled it, so that only its payee still has to hear of it.
+    /// Returns whether this outgoing payment is settled but its payee has not answered.
     pub(super) fn awaits_only_payee(&self) -> bool {
         self.is_unanswered() && self.outcome == Some(Outcome::Settled)
     }
 
-    /// Whether its payee has refused it with a signature.
+    /// Returns whether the payee has signed a refusal.
     pub(super) fn is_refused(&self) -> bool {
         self.verdict.is_some_and(|verdict| verdict != PayeeVerdict::Accepted)
     }
 
-    /// Whether a refund returns something: its payee does not refuse it, whatever the bank has settled by then, and
-    /// it has come to something. What this device has signed counts from then on.
+    /// Returns whether a refund counts towards the amount refunded. An outgoing refund counts from
+    /// signing, and an incoming one from acceptance. A refused one never counts, even if settled.
     pub(super) fn returns(&self) -> bool {
         let accepted = self.verdict == Some(PayeeVerdict::Accepted);
         let comes = match self.state {
@@ -178,8 +180,8 @@ impl Record {
         step.put_state(self.state_key(), self);
     }
 
-    /// The state that follows from verdict, outcome and time; a checkpoint's word stands above the
-    /// payee's.
+    /// Derives the state from the bank's outcome, the payee's verdict and expiry. The outcome takes
+    /// precedence.
     fn derive(&self, lapsed: bool) -> PaymentState {
         match self.outcome {
             Some(Outcome::Settled) => return PaymentState::Settled,
@@ -197,16 +199,17 @@ impl Record {
         }
     }
 
-    /// Brings the state in line; returns whether it changed.
+    /// Recomputes the state. Returns whether it changed.
     pub(super) fn settle_state(&mut self, lapsed: bool) -> bool {
         let state = self.derive(lapsed);
         core::mem::replace(&mut self.state, state) != state
     }
 
-    /// What `checkpoint` says about this entry. Nothing where it is silent: an entry below the
-    /// frontier that is not named may be one that the bank has never seen, beside another at its
-    /// place, so only the frontier's own hash, or for an own entry (`chained`) the chain that
-    /// leads to it, makes silence mean settled.
+    /// Returns this entry's outcome according to `checkpoint`, if it has one.
+    ///
+    /// An unlisted entry below the decided frontier is not necessarily settled: the bank may have
+    /// seen only a conflicting entry with the same sequence number. It counts as settled only if it
+    /// is the frontier itself, or if this device's own log links it to the frontier (`chained`).
     pub(super) fn outcome_in(&self, checkpoint: &Checkpoint, chained: bool) -> Option<Outcome> {
         let sequence = self.sequence();
         let named = checkpoint.outcome(sequence, &self.id);
@@ -215,7 +218,8 @@ impl Record {
         let at_place = checkpoint.names.iter().any(|name| name.sequence == sequence);
         named
             .or((linked && !at_place).then_some(Outcome::Settled))
-            // Decided otherwise at its place, and this one not named: the bank has yet to see it.
+            // The bank decided another entry with this sequence number, and has yet to see this
+            // one.
             .or((frontier.is_some() && at_place).then_some(Outcome::Contested))
     }
 }
@@ -230,7 +234,7 @@ pub(super) fn is_state_key(key: &[u8]) -> bool {
     key.starts_with(PREFIX)
 }
 
-/// What this device asked for.
+/// A payment request that this device issued.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct OpenRequest {
     pub(super) id: RequestId,
@@ -239,7 +243,8 @@ pub(super) struct OpenRequest {
     pub(super) expires: u32,
     pub(super) standing: bool,
     pub(super) memo: Text<MEMO_BYTES_MAX>,
-    /// The entry that was accepted for it; not kept for a standing request.
+    /// The payment that was accepted for the request. Not recorded for a standing (reusable)
+    /// request.
     pub(super) answered: Option<Hash>,
 }
 

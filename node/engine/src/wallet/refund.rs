@@ -68,7 +68,7 @@ impl Wallet {
         made.first().copied().ok_or(RefundError::Sum { left })
     }
 
-    /// Signs what returns so much of one entry.
+    /// Signs and offers a refund of `sum` for one entry.
     fn give_back(
         &mut self,
         step: &mut Step<'_>,
@@ -97,7 +97,7 @@ impl Wallet {
         Ok(id)
     }
 
-    /// The grant to refund under, and how much of it the refund spends.
+    /// Returns the grant to sign a refund under, and the amount of it that the refund spends.
     fn grant_for_refund(
         &self,
         step: &Step<'_>,
@@ -113,7 +113,8 @@ impl Wallet {
                 Ok(((***grant).clone(), sum))
             }
             Err(SpendError::Barred) => Err(RefundError::Barred),
-            // This author's bank does not hold the original: it would reject what does not spend.
+            // This device's bank does not hold the original payment, so it would reject a refund
+            // that spends no grant.
             spent if original.author().bank != self.keys.author.bank => {
                 Err(RefundError::OtherBank(spent.err().unwrap_or(SpendError::NoGrant)))
             }

@@ -1,8 +1,9 @@
-//! Automatic renewal of a standing offline limit.
+//! Automatic renewal of a standing offline limit, which the bank issues as two overlapping grants
+//! (*halves*).
 //!
-//! When connected, the device requests the next half of the limit under its newest grant. The first
-//! entry under that grant closes the older one. The request therefore waits until the newest grant
-//! is several hours old, and until then payments use that grant only if they must.
+//! When connected, the device requests the next half under its newest grant. The first entry under
+//! that grant closes the older one. The request therefore waits until the newest grant is several
+//! hours old, and until then payments use that grant only if they must.
 
 use super::record::Record;
 use super::sign::Draft;
@@ -18,25 +19,25 @@ use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::verdict::payer::{left, open_grants};
 
-/// What is signed to go on.
+/// The entries to sign for a renewal.
 enum Renewal {
-    /// A request under a later grant: it ends the older.
+    /// A grant request under the newer grant, which closes the older one.
     Next(Grant),
-    /// Nothing is in force any more: a request, and a close that gives back what is left of all grants.
+    /// No grant is usable: a grant request, then a close that releases the rest of all grants.
     Anew(Grant),
 }
 
 impl Wallet {
-    /// Asks for the next half of a standing limit, if it is time: the bank's gateway is there, or somebody who may
-    /// bring it to the bank.
+    /// Requests the next half of the offline limit if it is due. Called after syncing with the
+    /// gateway, or with a peer that may carry the request there.
     pub(crate) fn renew(&mut self, step: &mut Step<'_>, replica: &Replica, is_gateway: bool) {
         let Some(renewal) = self.renewal(step, replica, is_gateway) else { return };
         let (Renewal::Next(grant) | Renewal::Anew(grant)) = &renewal;
-        // What its owner wants and the bank has not answered is asked again.
+        // Repeat the owner's requested limit until the bank answers it.
         let wish = self.wish(replica, step).unwrap_or_default();
         let asked = self.ask_under(step, replica, grant, wish);
         if asked.is_ok() && matches!(renewal, Renewal::Anew(_)) {
-            // It fails where the log is full: then there is nothing to go on with.
+            // Signing fails only if the log is full, and then renewal is impossible anyway.
             _ = self.sign(step, Draft::unpaid(Kind::CLOSE, grant, Purpose::Close, None));
         }
     }
@@ -48,7 +49,8 @@ impl Wallet {
             matches!(record.purpose, Purpose::GrantRequest { .. } | Purpose::Close)
                 && record.is_undecided()
         };
-        // A new half would take what was recalled for an order.
+        // Wait for pending recalls too, because a new grant would reserve the money that was
+        // recalled to pay an order.
         let waits = |record: &Record| asks(record) || record.is_on_way_back();
         if barred || self.log.is_stopped() || self.open_records().any(waits) {
             return None;
@@ -74,8 +76,8 @@ impl Wallet {
         (last < newest.serial && (age >= least || !older)).then(|| Renewal::Next(grant()))
     }
 
-    /// The limit that the owner of this device asked for last, as long as the bank has neither granted nor refused
-    /// it.
+    /// Returns the limit that the owner last requested, while the bank has neither granted nor
+    /// refused it.
     pub(super) fn wish(&self, replica: &Replica, shelf: &dyn Shelf) -> Option<Amount> {
         let (record, limit) = self.own_records().find_map(|record| match record.purpose {
             Purpose::GrantRequest { limit } if !limit.is_zero() => Some((record, limit)),
@@ -85,13 +87,14 @@ impl Wallet {
         let grants = open_grants(replica, shelf, &self.log);
         let halves = grants.last().map_or(0, |newest| 2 * newest.limit.minor());
         let granted = halves.max(grants.iter().map(|grant| grant.limit.minor()).sum());
-        // What is granted beside what is in force makes up most of a higher limit at first.
+        // The first grants after an increase cover only most of the new limit, so three quarters
+        // counts as granted.
         let is_met = granted >= limit.minor() / 4 * 3;
         let open = !refused && record.state != PaymentState::Lapsed && !is_met;
         open.then_some(limit)
     }
 
-    /// Signs a request for the next grant, with the limit that is wanted; nothing leaves that to the bank.
+    /// Signs a request for the next grant. A zero `limit` lets the bank choose.
     pub(super) fn ask_under(
         &mut self,
         step: &mut Step<'_>,
@@ -111,9 +114,12 @@ impl Wallet {
         self.sign(step, Draft::unpaid(Kind::GRANT_REQUEST, grant, purpose, plaintext))
     }
 
-    /// The place of the close with which its owner has ended the limit, if nothing was signed since. What was on its
-    /// way then is not renewed; what comes later the bank has set again. A close that goes with a request was signed in
-    /// the same moment.
+    /// Returns the sequence number of the entry with which the owner closed the limit, if nothing
+    /// was signed since.
+    ///
+    /// A grant issued before that entry is not renewed, whereas a later one means that the bank has
+    /// set a limit again. A close signed at the same time as a grant request is part of a renewal,
+    /// and does not count.
     pub(super) fn ended_by_owner(&self) -> Option<u32> {
         let mut own = self.own_records();
         let close = own.next().filter(|it| matches!(it.purpose, Purpose::Close))?;
@@ -124,8 +130,8 @@ impl Wallet {
         (!asked).then(|| close.sequence())
     }
 
-    /// Whether a request was signed within hours. A clock that is days ahead takes for expired whatever the bank
-    /// grants: asking again at every contact would use up what there can be.
+    /// Returns whether a grant request was signed in the last 12 hours. A clock that is days ahead
+    /// sees every new grant as expired, and requesting one on every contact would exhaust the log.
     fn has_asked_lately(&self, clock: u32) -> bool {
         let own = self.own_records();
         let mut asked = own.filter(|it| matches!(it.purpose, Purpose::GrantRequest { .. }));

@@ -15,11 +15,11 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::request::{HINT_BYTES_MAX, HINTS_MAX, PaymentRequest, REQUEST_VERSION};
 
-/// What has answered a request that was taken back: no entry has such an id.
+/// The sentinel in `OpenRequest::answered` for a withdrawn request. No entry has this id.
 const TAKEN_BACK: Hash = Hash([0; 32]);
 
 impl Wallet {
-    /// Whether a request for one sale awaits its payment at `now` (Unix seconds).
+    /// Returns whether any single-use request awaits payment at `now` (Unix seconds).
     pub(crate) fn awaits_sale(&self, now: u32) -> bool {
         self.requests.values().any(|it| !it.standing && self.awaits_payment(&it.id, now))
     }
@@ -36,7 +36,7 @@ impl Wallet {
         standing: bool,
         hints: List<Text<HINT_BYTES_MAX>, HINTS_MAX>,
     ) -> Result<PaymentRequest, RequestError> {
-        // A phone whose clock is behind knows its bank's.
+        // Use bank time if the local clock is behind it.
         let now = step.now().max(replica.bank_time(self.keys.author.bank));
         let granted = self.currency(replica, step).ok_or(RequestError::NotEnrolled)?;
         if currency.is_some_and(|currency| currency != granted) {
@@ -81,8 +81,8 @@ impl Wallet {
         })
     }
 
-    /// Takes back a request that nobody has paid: what comes for it later is refused, also when the bank has paid it
-    /// meanwhile. Returns the payment that has answered it already, if one has.
+    /// Withdraws an unpaid request, so that later payments of it are refused even if already
+    /// settled. If the request is already paid, returns that payment's id instead.
     pub(crate) fn withdraw(
         &mut self,
         step: &mut Step<'_>,
@@ -96,7 +96,7 @@ impl Wallet {
         held.answered = Some(TAKEN_BACK);
         step.put_state(held.state_key(), held);
         self.judge_waiting(step, replica, None);
-        // The bank may have settled a part whose rest has not come.
+        // Refuse incomplete multi-part payments too, since the bank may have settled some parts.
         let begun = self.sales.keys().filter(|it| it.request == *request && self.lacks_part(it));
         for sale in begun.copied().collect::<Vec<_>>() {
             self.refuse_sale(step, replica, &sale, PayeeVerdict::RefusedRequest);
@@ -104,14 +104,15 @@ impl Wallet {
         None
     }
 
-    /// Whether two entries are one, or parts of one payment. `sale` is that of the first.
+    /// Returns whether `id` and `other` are the same entry or parts of the same payment. `sale` is
+    /// the multi-part payment of `id`.
     pub(super) fn is_one(&self, id: &Hash, sale: Option<Sale>, other: &Hash) -> bool {
         id == other || sale.is_some() && sale.as_ref() == self.parts.get(other)
     }
 
-    /// Whether to return an entry although the bank has settled it: its request was withdrawn, or
-    /// another of its parts was refused. A second payment of a request stays, because its payer was
-    /// told that it is paid; only the owner can refund it.
+    /// Returns whether to refuse a payment although the bank has settled it: its request was
+    /// withdrawn, or another of its parts was refused. A second payment of a request is kept,
+    /// because its payer was told that it succeeded. Only the owner can refund it.
     pub(super) fn is_unwanted(&self, arrived: &PendingPayment) -> bool {
         let Plaintext::Payment(body) = &arrived.plaintext else { return false };
         let parts = self.sale_of(arrived).map(|sale| self.parts_of(&sale)).unwrap_or_default();
@@ -119,14 +120,14 @@ impl Wallet {
             || self.requests.get(&body.request).is_some_and(|it| it.answered == Some(TAKEN_BACK))
     }
 
-    /// The one currency of this device's author, once a grant says it.
+    /// Returns the wallet's currency, or `None` until it holds a grant.
     pub(super) fn currency(&self, replica: &Replica, shelf: &dyn Shelf) -> Option<Currency> {
         let author = replica.author(&self.keys.author, shelf)?;
         author.grants().next().map(|grant| grant.currency)
     }
 
-    /// Forgets the requests that expired long ago, and where there is no room for another one what is of
-    /// the least use: one that is paid, else the one that expired first.
+    /// Deletes long-expired requests. If the table is still full, evicts a paid request, or else
+    /// the one that expired first.
     fn drop_old_requests(&mut self, step: &mut Step<'_>) {
         let now = step.now();
         let old = |request: &&OpenRequest| request.expires.saturating_add(REQUEST_KEPT_S) < now;

@@ -19,23 +19,23 @@ use hundi_ledger::replica::{Key, Replica};
 use hundi_ledger::seal;
 use hundi_ledger::trust::VerifiedItem;
 
-/// What is to be signed.
+/// The contents of an entry to be signed.
 pub(super) struct Draft<'a> {
     pub(super) kind: Kind,
     pub(super) grant: &'a Grant,
-    /// What the entry spends of its grant.
+    /// The amount that the entry spends of its grant.
     pub(super) amount: Amount,
-    /// What moves.
+    /// The amount transferred. It differs from `amount` for a refund that spends no grant.
     pub(super) sum: Amount,
     pub(super) party: Option<Party>,
-    /// None has an empty body.
+    /// The body to encrypt, or `None` for an empty body.
     pub(super) plaintext: Option<Plaintext>,
     pub(super) purpose: Purpose,
     pub(super) memo: Text<MEMO_BYTES_MAX>,
 }
 
 impl<'a> Draft<'a> {
-    /// Of a kind that pays nobody.
+    /// Creates a draft that moves no money, such as a grant request or close.
     pub(super) fn unpaid(
         kind: Kind,
         grant: &'a Grant,
@@ -48,7 +48,8 @@ impl<'a> Draft<'a> {
 }
 
 impl Wallet {
-    /// Signs what is drafted and takes it: entry, log and record go into one persist.
+    /// Encrypts and signs a draft. The entry, the log state and the history record are written in
+    /// one batch.
     pub(super) fn sign(
         &mut self,
         step: &mut Step<'_>,
@@ -75,7 +76,7 @@ impl Wallet {
             }
         };
         header.body_hash = body_hash(&network, &sealed);
-        // Every rule of an entry follows from the draft; nothing is signed if one does not.
+        // Drafting guarantees a valid entry. If it is invalid anyway, nothing is signed.
         let entry = Entry::sign(&network, header, sealed, &self.keys.signing)
             .map_err(|_| SignError::Full)?;
         let id = entry.id();
@@ -91,7 +92,8 @@ impl Wallet {
         self.content.extend(content.map(|key| (id, key)));
         self.index(record);
         step.event(Event::PaymentChanged { id, state: PaymentState::Signed });
-        // What pays somebody is offered on every link, with what it takes to judge it.
+        // A payment is sent as an offer, with the records needed to validate it, instead of being
+        // pushed.
         let source = if draft.party.is_some() { Source::Offered } else { Source::Local };
         let (key, bytes) =
             (Key::entry(self.keys.author, id), Item::Entry((*entry).clone()).encode());
@@ -104,8 +106,8 @@ impl Wallet {
         Ok(id)
     }
 
-    /// A grant under which this author may sign an entry that spends nothing: the lowest, because
-    /// the first header of a higher serial closes the lower ones.
+    /// Returns the grant for an entry that spends nothing. It picks the lowest usable serial,
+    /// because the first entry under a higher one closes the lower ones.
     pub(super) fn grant_for_nothing(
         &self,
         step: &Step<'_>,

@@ -14,14 +14,14 @@ use hundi_ledger::record::proof::Claim;
 use hundi_ledger::replica::{Replica, Shelf};
 
 impl Wallet {
-    /// Whether an entry is signed with this device's own key, but not by this device.
+    /// Returns whether an entry bears this device's key but is missing from its log.
     pub(crate) fn is_foreign(&self, author: &AuthorId, claim: &Claim) -> bool {
         *author == self.keys.author
             && claim.kind.class() == Class::Money
             && self.own.get(&claim.sequence()) != Some(&claim.id)
     }
 
-    /// Never signs with this key again (invariant I7).
+    /// Permanently stops signing with this key (invariant I7).
     pub(crate) fn stop(&mut self, step: &mut Step<'_>) {
         if self.log.is_stopped() {
             return;
@@ -31,7 +31,8 @@ impl Wallet {
         step.event(Event::Stopped);
     }
 
-    /// Stops if the records held of our own key speak of an entry that this device did not sign.
+    /// Stops signing if the replica's records show an entry under this key that this device did not
+    /// sign.
     pub(crate) fn check_own_key(&mut self, step: &mut Step<'_>, replica: &Replica) {
         if self.is_used_elsewhere(replica, step) {
             self.stop(step);
@@ -61,7 +62,7 @@ impl Wallet {
         frontier || !checkpoint.names.iter().all(own)
     }
 
-    /// A header of our own key that this device did not sign stops it, wherever it is met.
+    /// Stops signing if a header bears this device's key but is missing from its log.
     pub(super) fn check_header(&mut self, step: &mut Step<'_>, signed: &Verified<SignedHeader>) {
         if self.is_foreign(&signed.header.author, &claim(&self.network, signed)) {
             self.stop(step);

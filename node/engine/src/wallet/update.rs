@@ -12,12 +12,13 @@ use hundi_ledger::record::checkpoint::{Checkpoint, Outcome};
 use hundi_ledger::record::item::Subject;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
-/// How long after a grant's claim-until an outcome may still come: what the bank could not open by
-/// then it decides within these seconds.
+/// Grace period after a grant's claim deadline in which an outcome may still arrive, in seconds.
+/// Within it, the bank decides entries that it could not decrypt in time.
 const OUTCOME_WITHIN_S: u32 = 7 * 24 * 3600;
 
 impl Wallet {
-    /// Something about a subject is new: payments may be decided, and verdicts given, that waited.
+    /// Handles new records about a bank or author: updates payment outcomes and revalidates pending
+    /// payments.
     pub(crate) fn hear(&mut self, step: &mut Step<'_>, replica: &Replica, subject: Subject) {
         if subject == Subject::Author(self.keys.author) {
             self.check_own_key(step, replica);
@@ -26,18 +27,18 @@ impl Wallet {
         self.judge_waiting(step, replica, Some(subject));
     }
 
-    /// Brings the open records of a subject in line with what is held of it.
+    /// Updates the outcome and expiry of the history records that concern `subject`.
     pub(super) fn update(&mut self, step: &mut Step<'_>, replica: &Replica, subject: Subject) {
         let concerned = |record: &&Record| match subject {
             Subject::Author(author) => record.author() == author,
             Subject::Bank(bank) => record.author().bank == bank,
         };
-        // Lapsed ones too: bank time may arrive before the outcome that it outran. A settled one
-        // is looked at again only where the bank says to have returned it.
+        // Expired records are rechecked too, because a bulletin may overtake an outcome. Settled
+        // ones are rechecked only if the checkpoint lists a returned payment.
         let returns = names_a_return(replica, step, subject);
         let settled = returns.then(|| self.records.values()).into_iter().flatten();
         let settled = settled.filter(|record| record.state == PaymentState::Settled);
-        // What is decided is looked at when its time has run out: then its entry is let go.
+        // Decided records are revisited when their claim period ends, to delete their entries.
         let ending = self.kept.iter().filter(|id| {
             let record = self.records.get(*id);
             record.is_some_and(|record| has_lapsed(replica, record))
@@ -63,15 +64,16 @@ impl Wallet {
         }
     }
 
-    /// Whether a checkpoint's frontier is an entry that this device signed.
+    /// Returns whether a checkpoint's frontier (its last consecutively decided entry) was signed by
+    /// this device.
     fn is_own_chain(&self, checkpoint: &Checkpoint) -> bool {
         checkpoint
             .frontier
             .is_some_and(|frontier| self.own.get(&frontier.sequence) == Some(&frontier.hash))
     }
 
-    /// Takes a changed record: its state follows, what it refunds follows, and what was kept for
-    /// it is let go once the bank has decided.
+    /// Persists a changed record: recomputes its state, updates the payment that it refunds, and
+    /// deletes items that it no longer needs.
     pub(super) fn record_changed(
         &mut self,
         step: &mut Step<'_>,
@@ -113,7 +115,7 @@ impl Wallet {
         }
     }
 
-    /// A refund stands, or came to nothing: its original follows.
+    /// Recomputes a payment's refunded total after one of its refunds has changed.
     pub(super) fn refund_changed(&mut self, step: &mut Step<'_>, original: &Hash) {
         let Some(mut held) = self.records.get(original).cloned() else { return };
         let newest = self.refunds_of(original).max_by_key(|it| (it.first_at, it.sequence()));
@@ -128,7 +130,7 @@ impl Wallet {
     }
 }
 
-/// Whether the time is over in which an outcome may come.
+/// Returns whether bank time has passed the record's claim deadline and grace period.
 fn has_lapsed(replica: &Replica, record: &Record) -> bool {
     let bank_time = replica.bank_time(record.author().bank);
     bank_time > record.claim_until.saturating_add(OUTCOME_WITHIN_S)

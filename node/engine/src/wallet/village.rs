@@ -1,4 +1,4 @@
-//! Messages from a web wallet to its village's box: the payees of outgoing payments, and
+//! Messages from a web wallet to its village hub (box): the payees of outgoing payments, and
 //! acknowledgements of incoming ones.
 
 use super::Wallet;
@@ -12,8 +12,8 @@ use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::seal;
 
 impl Wallet {
-    /// An own payment addressed to its payee, then this device's sealed card. Empty once the payee
-    /// has answered.
+    /// Returns the messages that submit an outgoing payment to a hub: the addressed offer, then
+    /// this device's encrypted name card. Empty once the payee has answered.
     pub(crate) fn post(&self, replica: &Replica, shelf: &dyn Shelf, id: &Hash) -> Vec<Message> {
         let Some((payee, offer)) = self.payee_of(id).zip(self.draft_offer(replica, shelf, id))
         else {
@@ -22,7 +22,7 @@ impl Wallet {
         [Message::Post { payee, offer }].into_iter().chain(self.sealed_card(id)).collect()
     }
 
-    /// That a payment to this device needs no offer any more, with the receipt if there is one.
+    /// Returns the acknowledgement of an incoming payment, or `None` while it awaits a verdict.
     pub(crate) fn answered(&self, id: &Hash) -> Option<PaymentAck> {
         let record = self.records.get(id).filter(|it| !it.outgoing && !it.is_waiting())?;
         let receipt = record.receipt.as_ref().map(|(receipt, _)| *receipt);
@@ -30,7 +30,7 @@ impl Wallet {
         Some(PaymentAck { payer: record.author(), entry: *id, sequence, receipt, is_refusal })
     }
 
-    /// All that is open, for a box that was away.
+    /// Returns all outstanding submissions and acknowledgements, for a newly connected hub.
     pub(crate) fn for_a_box(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Message> {
         let unanswered = self.unanswered.values().rev().take(UNDECIDED_PER_PAYER_MAX).rev();
         let posts = unanswered.flat_map(|id| self.post(replica, shelf, id));
@@ -38,7 +38,8 @@ impl Wallet {
         posts.chain(taken.map(Message::Answered)).collect()
     }
 
-    /// The entry of an offer, if it opens for this device by the grant that came with it. Nothing of it is verified.
+    /// Returns the id of an offer's entry if this device can decrypt it as payee, using the grant
+    /// in the offer. No signature is verified.
     pub(crate) fn is_payee_of(&mut self, offer: &Offer) -> Option<Hash> {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else { return None };
         let payer = offer.records.iter().find_map(|it| match Item::decode(&self.network, it) {

@@ -1,11 +1,11 @@
-//! Freezes reach every shop, however many there are.
+//! Tests that freezes reach every shop, however many there are.
 
 use crate::bank::{START, author};
 use crate::world::{Over, World};
 use hundi_engine::control::FullSync;
 use hundi_engine::{Config, Control};
 
-/// More than the head of an earlier release can decode.
+/// More freezes than an earlier release's sync protocol can decode.
 const FROZEN: u32 = 1_100;
 
 fn add_page(world: &mut World, seed: u8) -> usize {

@@ -1,11 +1,11 @@
-//! The keys of people by their seeds, and a bank that signs whatever a test asks for.
+//! Deterministic test keys, derived from one-byte seeds, and the mock bank that signs any record.
 
 use hundi_ledger::id::{AuthorId, BankNumber, SealingKey};
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
 pub use hundi_people::{Issuer, START, amount};
 
-/// The seed of the one author who is at the second bank of the network.
+/// The seed of the only author whose home is the network's second bank.
 pub const ELSEWHERE: u8 = 255;
 
 pub fn author(seed: u8) -> AuthorId {

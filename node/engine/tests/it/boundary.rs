@@ -1,4 +1,4 @@
-//! Replication within a village and across its boundary.
+//! Tests of replication within a village and across its boundary.
 
 use crate::bank::{author, sealing};
 use crate::world::{Over, TAG_VILLAGE, World};
@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 pub const RAMPUR: u8 = 1;
 pub const SITAPUR: u8 = 2;
 
-/// An author's records, with an enrolment that never lapses, as a real bank's.
+/// Returns an author's certificate and grants, with an enrolment grant that never expires, like a
+/// real bank's.
 pub fn records(world: &World, seed: u8, limit: u64) -> Vec<Vec<u8>> {
     let enrolment = world.bank.grant(author(seed), sealing(seed), 0, 0);
     let mut records = world.records(seed, limit);
@@ -24,7 +25,8 @@ pub fn join(world: &mut World, device: usize, village: u8) {
     world.control(device, Control::Village { id: (village > 0).then_some([village; 8]) });
 }
 
-/// A phone in a village, or in none at 0. Without a limit, it is a guest everywhere.
+/// Adds a phone in `village`, or in none if that is 0. With a zero `limit`, it is a guest in every
+/// village.
 pub fn phone(world: &mut World, seed: u8, limit: u64, village: u8) -> usize {
     let device = world.add_with(Some(seed), Config::default(), Default::default());
     world.publish(device, records(world, seed, limit));
@@ -88,7 +90,7 @@ fn travellers_payment_is_carried_by_the_shops_village_and_its_outcome_returns() 
     world.call_bank(carrier, gateway);
     world.meet(carrier, shop, 5);
     assert_eq!(world.word(shop, &id), "settled");
-    // Any phone of the village tells the traveller.
+    // The traveller can get the outcome from any phone in the shop's village.
     world.meet(traveller, carrier, 5);
     assert_eq!(world.word(traveller, &id), "settled");
 }

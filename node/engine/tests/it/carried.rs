@@ -1,5 +1,5 @@
-//! What couriers bring to a gateway, whoever stands in the way: thieves who fork a log, budgets, and
-//! stalls with more payments than one message holds.
+//! Tests that couriers deliver payments to a gateway despite equivocating payers, rate limits and
+//! more payments than fit in one message.
 
 use crate::bank::{author, keys};
 use crate::world::{Over, World};
@@ -14,13 +14,14 @@ use hundi_ledger::replica::Key;
 
 const CHEAT: u8 = 1;
 
-/// The next entry of a log, which spends nothing and which nobody can open.
+/// Signs the next entry of a log: a grant request that spends nothing and has an undecryptable
+/// body.
 pub(crate) fn free(world: &World, log: &mut Log, mark: u8) -> (Hash, Vec<u8>) {
     world.write(CHEAT, log, (Kind::GRANT_REQUEST, 1, 0), |_| vec![mark; 80])
 }
 
-/// How many of so many payments one visit of a courier brings to the bank, if a thief then has signed
-/// so many free entries in place of the next.
+/// Returns how many of `payments` a courier delivers to the bank in one visit, after the payer's
+/// key has signed `forks` conflicting entries at the next sequence number.
 fn brought(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
     let mut world = World::new();
     let payer = world.add(CHEAT, 10_000);
@@ -46,7 +47,8 @@ fn brought(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
     ids.iter().filter(|id| told.contains(id)).count()
 }
 
-/// It is paid in full, so it goes first, however the thief fills the courier's cache.
+/// Payments before the conflict are paid in full, so they take priority however many conflicting
+/// entries fill the courier's cache.
 #[test]
 fn a_courier_brings_what_was_paid_before_a_contradiction() {
     for (payments, forks, first) in
@@ -57,7 +59,7 @@ fn a_courier_brings_what_was_paid_before_a_contradiction() {
     }
 }
 
-/// A stall at which many people pay before a courier comes by, once.
+/// 150 customers pay at one stall, and then a courier visits once.
 #[test]
 fn every_payment_and_receipt_of_a_busy_stall_reaches_the_gateway() {
     let mut world = World::new();
@@ -74,8 +76,8 @@ fn every_payment_and_receipt_of_a_busy_stall_reaches_the_gateway() {
     assert_eq!((receipts, world.told(gateway).len()), (150, 150));
 }
 
-/// A relay on a roof, which proves no key, is always linked with the gateway: what its budget leaves out
-/// comes when the budget has grown.
+/// A relay stays connected to a gateway and neither authenticates. Receipts beyond the rate limit
+/// follow as it refills.
 #[test]
 fn a_steady_link_brings_every_receipt() {
     use hundi_ledger::id::{BankNumber, SealingKey};
@@ -108,7 +110,7 @@ fn a_steady_link_brings_every_receipt() {
     assert_eq!(held(&world, gateway), 1_500);
 }
 
-/// Whichever end opens the session, what only the cache holds is brought.
+/// An entry that is only in the cache is delivered, whichever end opens the session.
 #[test]
 fn equal_cores_hide_no_disputed_payment() {
     for gateway_opens in [false, true] {
@@ -133,8 +135,8 @@ fn equal_cores_hide_no_disputed_payment() {
     }
 }
 
-/// A payee with so many payments of one payer at numbers that the bank has decided without them, and a
-/// gateway that has not heard of them.
+/// Gives `payee` `count` payments at sequence numbers that the bank has already decided without
+/// them. Returns a gateway that lacks them, and their ids.
 fn disputed(world: &mut World, payee: usize, seed: u8, count: usize) -> (usize, Vec<Hash>) {
     let payer = world.add(seed, 10_000);
     let ids: Vec<Hash> = (0..count).map(|_| world.pay_at_stall(payer, payee, 100)).collect();
@@ -150,7 +152,7 @@ fn disputed(world: &mut World, payee: usize, seed: u8, count: usize) -> (usize, 
     (gateway, ids)
 }
 
-/// Whatever a payee keeps of others, it brings all that it was paid itself in one short contact.
+/// Whatever its replication scope, a payee delivers all payments to itself in one short contact.
 #[test]
 fn what_a_checkpoint_disputes_its_payee_brings_at_once() {
     for scope_bits in [0, 2] {
@@ -167,8 +169,8 @@ fn what_a_checkpoint_disputes_its_payee_brings_at_once() {
     }
 }
 
-/// A gateway that has news for a payee begins the next session at once. What the payee has pushed by then
-/// arrives while it runs.
+/// A gateway that sends a notification starts the next session at once, so the payee's earlier
+/// pushes arrive during that session.
 #[test]
 fn what_was_pushed_before_a_session_is_taken_in_it() {
     let mut world = World::new();
@@ -190,7 +192,7 @@ fn what_was_pushed_before_a_session_is_taken_in_it() {
     assert_eq!(ids.iter().filter(|id| told.contains(id)).count(), ids.len());
 }
 
-/// A courier that holds the newest records brings the payment of a payee who was off for a week.
+/// The courier holds a bulletin that is a week newer than the payment.
 #[test]
 fn a_payee_that_was_off_for_a_week_is_heard() {
     let mut world = World::new();

@@ -1,6 +1,6 @@
-//! Honest devices under everything that may befall them (cuts, crashes, lost persists, gossip and
-//! links mixed, clocks that pass): nobody is ever accused, everything ends in one verdict that
-//! both sides know, and all hold the same core. The schedule follows from a seed.
+//! Seeded fault-injection test with cut links, crashes, lost writes, mixed transports and advancing
+//! clocks. No honest device may be accused of double spending, both parties must agree on every
+//! verdict, and all replicas must converge.
 
 use crate::bank::{amount, author};
 use crate::world::{Over, World, pay};
@@ -58,7 +58,7 @@ fn run(seed: u64, reached: &mut Coverage) {
             }
             3 | 4 if a != b => {
                 let asked = 1 + dice.roll(300) as u64;
-                // A request that is shown is durable.
+                // A request is shown only once it is durable, so acknowledge the payee's writes.
                 let acknowledges = std::mem::replace(&mut world.devices[b].acknowledges, true);
                 world.acknowledge(b);
                 let request = world.try_request(b, Some(asked), false);
@@ -73,7 +73,8 @@ fn run(seed: u64, reached: &mut Coverage) {
                 let paid: Vec<Hash> = paid.map(|view| view.id).collect();
                 if !paid.is_empty() && dice.roll(3) == 0 {
                     let payment = paid[dice.roll(paid.len())];
-                    // In parts it would be more than anybody accepts who meets no bank.
+                    // Refund only once: repeated partial refunds would exceed the unsettled entries
+                    // that payees accept.
                     let returned = Amount::ZERO;
                     let memo = hundi_ledger::codec::Text::default();
                     let command = Command::Refund(ask::Refund {
@@ -114,7 +115,7 @@ fn run(seed: u64, reached: &mut Coverage) {
             }
         }
     }
-    // Heal: everybody meets everybody, nothing is lost any more.
+    // Stop injecting faults and connect all devices in a ring.
     for device in 0..DEVICES {
         world.devices[device].acknowledges = true;
         world.acknowledge(device);

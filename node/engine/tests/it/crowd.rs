@@ -1,4 +1,4 @@
-//! A gateway with more phones than it tells everything.
+//! Tests of a gateway with more connected phones than it serves fully. The rest form its *crowd*.
 
 use crate::bank::author;
 use crate::world::{Over, World};
@@ -8,7 +8,7 @@ use hundi_ledger::record::checkpoint::Outcome;
 
 const FRONT: usize = 2;
 
-/// A gateway, and so many phones that have come one after the other: the first one has the seed 1.
+/// Creates a gateway and connects `phones` phones in turn, with seeds from 1.
 fn crowded(phones: u8, crowd: usize) -> (World, usize, Vec<usize>) {
     let mut world = World::new();
     let gateway =
@@ -46,7 +46,7 @@ fn a_payment_costs_the_same_however_many_are_connected() {
 fn whoever_stands_in_the_crowd_hears_at_once_what_concerns_it() {
     let (mut world, gateway, phones) = crowded(8, 100);
     let id = world.pay_at_stall(phones[0], phones[1], 100);
-    // Others pay after it, so that it is in the crowd again.
+    // Later payments by other phones demote the first payer to the crowd again.
     world.pay_at_stall(phones[4], phones[5], 100);
     world.pay_at_stall(phones[6], phones[7], 100);
     world.decide(gateway, 1, id, Outcome::Settled);

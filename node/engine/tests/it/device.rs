@@ -1,5 +1,5 @@
-//! One device under test: an engine, its store, and a driver that keeps the contract and checks
-//! that the engine does.
+//! A device under test: an engine, an in-memory store, and a driver that follows the output
+//! contract and asserts that the engine does too.
 
 use crate::bank::{Issuer, author, keys};
 use hundi_engine::ask;
@@ -15,7 +15,7 @@ use hundi_ledger::sign::Verifier;
 use hundi_ledger::sync::TAG_ITEM;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// What is durable.
+/// The durable contents of a device's store.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Store {
     pub items: BTreeMap<Key, Vec<u8>>,
@@ -33,8 +33,8 @@ impl Shelf for Store {
 }
 
 impl Store {
-    /// The engine of this store: from its summaries where it has them, and then what is loaded in
-    /// full must be the same.
+    /// Opens the engine from its summaries if they are complete, and asserts that a full load gives
+    /// the same state.
     pub fn open(&self, bank: &Issuer, seed: Option<u8>, config: &Config) -> Engine {
         let loaded = self.load(bank, seed, config);
         let Some(opening) = self.opening(bank, seed, config) else { return loaded };
@@ -49,7 +49,7 @@ impl Store {
         opened
     }
 
-    /// The engine loaded in full, whatever summaries there are.
+    /// Loads the engine in full, ignoring any summaries.
     pub fn load(&self, bank: &Issuer, seed: Option<u8>, config: &Config) -> Engine {
         let items = self.items.values().cloned().collect();
         let state = self.state.clone().into_iter().collect();
@@ -65,7 +65,7 @@ impl Store {
         .unwrap()
     }
 
-    /// What opens the engine from summaries, if all of them are there.
+    /// Returns the fast-start loader, if the store's summaries are complete.
     pub fn opening(
         &self,
         bank: &Issuer,
@@ -92,7 +92,7 @@ impl Store {
     }
 }
 
-/// What leaves a device.
+/// Network output of a device, for the test world to deliver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Leaves {
     Frame { link: LinkId, bytes: Vec<u8> },
@@ -101,13 +101,13 @@ pub enum Leaves {
     Close { link: LinkId },
 }
 
-/// One recorded call: the inputs without keys, and the outputs as bytes.
+/// One recorded engine call, with its input and outputs serialised.
 pub struct Call {
     pub now_ms: u64,
     pub entropy: [u8; 32],
     pub input: Vec<u8>,
     pub outputs: Vec<u8>,
-    /// What the engine could read during the call.
+    /// A snapshot of the store at the time of the call.
     pub shelf: Store,
 }
 
@@ -116,7 +116,7 @@ pub struct Device {
     pub config: Config,
     pub engine: Engine,
     pub store: Store,
-    /// Given out and not yet durable.
+    /// Write batches that were issued but are not durable yet.
     persists: VecDeque<(u64, Vec<Write>)>,
     durable: u64,
     last: u64,
@@ -126,13 +126,13 @@ pub struct Device {
     pub events: Vec<Event>,
     pub verdicts: Vec<Acceptance>,
     pub wake_ms: Option<u64>,
-    /// Whether persists are acknowledged at once.
+    /// Whether write batches are acknowledged immediately.
     pub acknowledges: bool,
     pub recording: Option<Vec<Call>>,
     pub calls: u64,
-    /// Sends that the engine has asked for, durable or not.
+    /// Number of sends that the engine has output, including those still waiting for a write.
     pub sends: usize,
-    /// Whether it is a gateway that filters its peers.
+    /// Whether the device is a gateway that filters its peers.
     pub filters: bool,
     pub is_earlier_release: bool,
 }
@@ -169,7 +169,8 @@ impl Device {
         entropy[..8].copy_from_slice(&self.calls.to_le_bytes());
         let bytes = borsh::to_vec(&input).unwrap();
         let before = self.recording.is_some().then(|| self.store.clone());
-        // What is foreseen is handled as if it had not been: replays do without.
+        // Prefetch on every second call. Replays never do, which checks that prefetching changes no
+        // output.
         if self.calls.is_multiple_of(2) {
             self.engine.foresee(entropy, items(&input), &self.store);
         }
@@ -206,9 +207,8 @@ impl Device {
         }
     }
 
-    /// The engine's part of the contract: one persist at most, first, numbered on by one; and
-    /// everything else waits for the last one given out, so that nothing that is not durable is
-    /// told.
+    /// Asserts the engine's side of the contract: at most one write batch, first and consecutively
+    /// numbered, and other outputs waiting for the latest batch.
     fn check(&mut self, outputs: &[Output]) {
         assert!(outputs.len() <= OUTPUTS_MAX);
         for (at, output) in outputs.iter().enumerate() {
@@ -231,12 +231,12 @@ impl Device {
         }
     }
 
-    /// How many persists have been given out and not acknowledged.
+    /// Returns the number of unacknowledged write batches.
     pub fn unacknowledged(&self) -> usize {
         self.persists.len()
     }
 
-    /// Makes everything given out durable.
+    /// Makes all pending write batches durable, and acknowledges them.
     pub fn acknowledge(&mut self, now_ms: u64) {
         while let Some((number, writes)) = self.persists.pop_front() {
             self.store.write(writes);
@@ -253,14 +253,14 @@ impl Device {
         self.acknowledges = acknowledges;
     }
 
-    /// The store loses what it was given and says so.
+    /// Simulates a store failure: drops the pending writes and reports `PersistFailed`.
     pub fn fail(&mut self, now_ms: u64) {
         self.persists.clear();
         self.held.clear();
         self.handle(now_ms, Input::PersistFailed);
     }
 
-    /// Carries out what no longer waits.
+    /// Executes the held outputs whose write batch is durable.
     fn release(&mut self) {
         let durable = self.durable;
         let (ready, held) = self.held.drain(..).partition(|output| match output {
@@ -304,14 +304,14 @@ impl Device {
         }
     }
 
-    /// A power cut: what is not durable is lost.
+    /// Simulates a power cut: restarts the device from its durable store.
     pub fn crash(self, bank: &Issuer) -> Self {
         let calls = self.calls + 1_000_000;
         Self { calls, ..Self::new(bank, self.seed, self.config, self.store) }
     }
 }
 
-/// The encoded items of an input.
+/// Returns the encoded items in an input.
 fn items(input: &Input) -> Vec<&[u8]> {
     match input {
         Input::Message { bytes, .. } => bytes.strip_prefix(&[TAG_ITEM]).into_iter().collect(),

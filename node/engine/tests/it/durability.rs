@@ -1,4 +1,5 @@
-//! Nothing is told before it is durable; what was told survives; a run is a file.
+//! Tests that outputs wait for durable writes, that state survives crashes, and that recorded runs
+//! replay exactly.
 
 use crate::bank::{author, keys};
 use crate::device::{Device, Store};
@@ -23,7 +24,7 @@ fn nothing_leaves_before_its_persist_is_acknowledged() {
     assert!(world.history(payee).is_empty());
     world.acknowledge(payer);
     let Some(Answer::Pay(Ok(id))) = world.devices[payer].answers.remove(&command) else { panic!() };
-    // The payee's verdict is held back just the same.
+    // The payee's receipt also waits for its write.
     world.devices[payee].acknowledges = false;
     world.run();
     assert_eq!(world.word(payee, &id), "received");
@@ -53,7 +54,7 @@ fn a_failed_persist_stops_signing_and_sending() {
     world.run();
     assert_eq!(world.devices[payer].sends, sends);
     assert!(world.history(payee).is_empty());
-    // Loaded anew from what is durable, it signs what never left, without contradiction.
+    // The lost entry was never sent, so signing again after the restart is not a double spend.
     world.crash(payer);
     assert!(world.history(payer).is_empty());
     let id = world.pay(payer, &request);
@@ -69,7 +70,7 @@ fn a_crash_between_persist_and_send_resumes_and_pays_once() {
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
     let request = world.request(payee, 1_000);
-    // Durable, but there was no link to send on.
+    // The payment becomes durable, but there is no link to send it on.
     let id = world.pay(payer, &request);
     world.crash(payer);
     assert_eq!(world.word(payer, &id), "signed");
@@ -178,7 +179,7 @@ fn loading_restores_everything_that_is_shown() {
     }
 }
 
-/// Certificate and a grant for each of many authors, published to a relay.
+/// Creates a relay that holds the enrolment grants of 40 authors.
 fn crowded() -> (World, usize) {
     let mut world = World::new();
     let relay = world.add_relay();
@@ -192,7 +193,8 @@ fn a_store_without_summaries_is_loaded_in_full_and_has_them_afterwards() {
     let store = &mut world.devices[relay].store;
     let with = store.state.clone();
     assert_eq!(with.len(), 40 + 1, "one for each author, and the mark");
-    // As an earlier build left it, with one author in the state of whom nothing is known.
+    // States that force a full load: no summaries, a summary of an unknown author, no completion
+    // marker, and corrupt rows.
     let left = world.devices[relay].store.clone();
     let unknown = [&b"author/"[..], &author(77).to_bytes()].concat();
     let states = [
@@ -215,7 +217,7 @@ fn a_store_without_summaries_is_loaded_in_full_and_has_them_afterwards() {
     }
 }
 
-/// The mark is gone before the first of the new summaries comes, and back with the last.
+/// The completion marker is deleted before the first new summary, and written again after the last.
 #[test]
 fn summaries_that_are_cut_off_are_not_taken_for_whole() {
     let (world, relay) = crowded();

@@ -1,4 +1,4 @@
-//! Contradictions, cloned and restored devices, floods.
+//! Tests of double-spend proofs, cloned and restored devices, and floods of entries.
 
 use crate::bank::author;
 use crate::world::{Over, World};
@@ -13,7 +13,8 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Key;
 
-/// Entries of an author that nobody's wallet made: `count` in a row, spending one each.
+/// Signs `count` consecutive entries that each spend 1, bypassing the wallet. Chains with different
+/// `mark` values conflict.
 pub fn chain(world: &World, seed: u8, count: u32, mark: u8) -> Vec<Vec<u8>> {
     let mut log = Log::new(author(seed), Class::Money);
     let entry = |_| world.write(seed, &mut log, (Kind::PAYMENT, 1, 1), |_| vec![mark; 80]).1;
@@ -56,7 +57,7 @@ fn a_clone_that_spends_twice_is_proven_everywhere_and_stops() {
             assert_eq!(world.try_pay(clone, &request), stopped, "for ever");
         }
         world.pass(60);
-        // Each payee keeps what pays it, with its receipt, for the bank.
+        // Each payee keeps its own payment for the bank.
         for (payee, id) in payees.iter().zip(&ids) {
             let key = Key::entry(author(1), *id);
             assert!(world.devices[*payee].store.items.contains_key(&key));
@@ -108,7 +109,7 @@ fn a_payee_that_knows_of_the_contradiction_refuses_for_good() {
 
 #[test]
 fn a_restored_backup_that_meets_its_newer_entry_stops() {
-    // By the entry itself, and by a checkpoint.
+    // The backup learns of the newer entry either directly or from a checkpoint.
     for by_checkpoint in [false, true] {
         let mut world = World::new();
         let device = world.add(1, 10_000);
@@ -130,7 +131,7 @@ fn a_restored_backup_that_meets_its_newer_entry_stops() {
         let request = world.request(payee, 5);
         let stopped = Err(PayError::Sign(SignError::Stopped));
         assert_eq!(world.try_pay(restored, &request), stopped);
-        // The original device is none the worse.
+        // The original device is unaffected.
         assert!(!world.is_stopped(device));
     }
 }
@@ -146,7 +147,7 @@ fn an_entry_of_its_own_key_stops_a_device_even_where_no_relay_carries_it() {
     assert!(!world.is_stopped(device), "nobody else can stop it");
     world.publish(device, vec![beyond.clone()]);
     assert!(world.is_stopped(device));
-    // Nor does it take a grant.
+    // Detection works even on a device that holds no grant.
     let bare = world.add_with(Some(1), Default::default(), Default::default());
     world.input(bare, Input::Gossip { handle: 1, bytes: beyond });
     assert!(world.is_stopped(bare));
@@ -205,7 +206,8 @@ fn a_certified_flooder_stops_at_its_window() {
     for relay in relays {
         assert_eq!(world.devices[relay].engine.status().entries, 41);
     }
-    // However many branches it signs, two headers and a bounded cache are all that is held.
+    // However many conflicting logs the flooder signs, relays hold only one proof and a bounded
+    // cache.
     for mark in 2..40 {
         world.publish(relays[0], chain(&world, 9, 3, mark));
     }
@@ -253,8 +255,8 @@ fn a_gateway_hears_of_entries_that_no_relay_carries() {
     assert_eq!(heard, items[41..].iter().collect::<Vec<_>>());
 }
 
-/// A session verifies few entries of a proven author, so what it carries of the cache may be passed
-/// over where it arrives: what pays a payee has to come by itself.
+/// A sync session verifies only a few entries of a proven double spender and may skip the rest, so
+/// each payee must push its own payment.
 #[test]
 fn every_payee_of_an_equivocator_brings_its_payment_to_the_gateway() {
     let mut world = World::new();

@@ -1,4 +1,4 @@
-//! What has been looked at ahead is handled as if it had not been.
+//! Tests that prefetching and batch verification do not change how items are handled.
 
 use crate::bank::{author, keys};
 use crate::evidence::chain;
@@ -7,7 +7,8 @@ use hundi_engine::ask;
 use hundi_engine::output::Published;
 use hundi_engine::{Answer, Command, Event, Input};
 
-/// Publishes these items to a relay that knows the author, after `foresee` has looked at them.
+/// Prefetches `foreseen` on a relay that knows the author, then publishes `items`. Returns the
+/// results and events.
 fn publish(items: &[Vec<u8>], foreseen: &[&[u8]]) -> (Vec<Published>, Vec<Event>) {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
@@ -33,7 +34,7 @@ fn forged_doubled_and_contradicting_entries_are_told_apart_in_a_batch() {
     let world = World::new();
     let mut items = chain(&world, 1, 4, 0);
     let mut forged = items[3].clone();
-    let end = forged.len() - 90; // within the signature, which is before the body of 80 bytes
+    let end = forged.len() - 90; // Inside the signature, which precedes the 80-byte body.
     forged[end] ^= 1;
     items.insert(2, forged);
     items.push(items[0].clone());

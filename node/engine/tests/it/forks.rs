@@ -1,4 +1,4 @@
-//! A payer whose key signs in two places, and what its payees, couriers and the bank's word make of it.
+//! Tests of how payees and couriers handle a payer whose cloned key signs conflicting logs.
 
 use crate::bank::author;
 use crate::carried::free;
@@ -11,7 +11,8 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 
 const CHEAT: u8 = 1;
 
-/// The bank has named an entry, and a payee that knows the cheat's records is shown that.
+/// Gives a device the cloned payer's grants, and a checkpoint that lists the `named` entries as
+/// settled.
 fn show_named(
     world: &mut World,
     payee: usize,
@@ -24,13 +25,13 @@ fn show_named(
     world.publish(payee, vec![checkpoint]);
 }
 
-/// What the payee says for good to another payment.
+/// Offers a new payment and returns the payee's final verdict, if any.
 fn verdict(world: &mut World, payer: usize, payee: usize) -> Option<PayeeVerdict> {
     let id = world.offer_at_stall(payer, payee, 1_000);
     world.view(payee, &id).verdict
 }
 
-/// The header before a payment, which comes with the offer, contradicts what the payee holds.
+/// The preceding header in the offer contradicts an entry that the payee holds.
 #[test]
 fn the_previous_header_is_evidence() {
     let mut world = World::new();
@@ -49,8 +50,8 @@ fn the_previous_header_is_evidence() {
     assert_eq!((verdict, proven), (Some(PayeeVerdict::RefusedContradiction), true));
 }
 
-/// The payee was paid at number 2 and has seen the header at number 1, which came with it. That one
-/// follows another than the payment at number 0 with which the copy comes now.
+/// The payee received entry 2 with the header of entry 1. That header links to a different entry 0
+/// from the one that the clone now offers.
 #[test]
 fn the_previous_header_stays_evidence() {
     for settled in [false, true] {
@@ -71,7 +72,7 @@ fn the_previous_header_stays_evidence() {
     }
 }
 
-/// The bank has decided another entry than the one that the header at number 1 follows.
+/// The bank has decided a different entry 0 from the one that the payee's stored header 1 links to.
 #[test]
 fn nothing_is_taken_behind_a_header_that_the_bank_contradicts() {
     let mut world = World::new();
@@ -85,7 +86,7 @@ fn nothing_is_taken_behind_a_header_that_the_bank_contradicts() {
     assert_ne!(verdict(&mut world, first, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// The newest checkpoint says that another entry with this number is settled.
+/// The newest checkpoint lists another entry with the same sequence number as settled.
 #[test]
 fn a_named_number_is_not_paid_with_twice() {
     let mut world = World::new();
@@ -94,13 +95,13 @@ fn a_named_number_is_not_paid_with_twice() {
     world.pay_at_stall(first, shop, 1_000);
     let second = world.add_copy(first);
     let one = world.pay_at_stall(first, shop, 1_000);
-    // Number 0 is withheld from the bank.
+    // Entry 0 is withheld from the bank.
     show_named(&mut world, payee, None, &[(1, one)]);
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// A copy of the key pays at number 0; the log goes on with free entries, and the bank decides them.
-/// Whether a courier that holds the checkpoint brings the payment to the bank.
+/// A clone pays with entry 0, and the bank then decides `decided` conflicting entries that spend
+/// nothing. Returns whether a courier holding that checkpoint still delivers the payment.
 fn disputed(decided: u32) -> bool {
     let mut world = World::new();
     let clone = world.add(CHEAT, 10_000);
@@ -122,8 +123,8 @@ fn a_checkpoint_is_no_broom() {
     assert_eq!([64, 65].map(disputed), [true; 2]);
 }
 
-/// The same as [`a_named_number_is_not_paid_with_twice`], one entry later: the header before the
-/// payment stands where the checkpoint names another.
+/// Like [`settled_sequence_number_cannot_be_reused`], one entry later: the checkpoint lists another
+/// entry in place of the payment's predecessor.
 #[test]
 fn nor_does_a_payment_follow_another_than_the_named() {
     let mut world = World::new();
@@ -137,7 +138,8 @@ fn nor_does_a_payment_follow_another_than_the_named() {
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// The header before a payment stands directly behind the frontier, and names another entry there.
+/// The payment's predecessor directly follows the checkpoint's last decided entry (its frontier),
+/// but links to a different hash.
 #[test]
 fn the_previous_header_has_to_follow_the_frontier() {
     let mut world = World::new();

@@ -1,4 +1,4 @@
-//! What a gateway tells whom.
+//! Tests of a gateway's per-peer record filter, and of payment routing between banks.
 
 use crate::bank::{ELSEWHERE, author};
 use crate::world::{Over, World};
@@ -9,10 +9,10 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sign::SecretKey;
 
 const OTHERS: usize = 20;
-/// The seed of the test bank's settle key.
+/// The seed of the mock bank's settlement key.
 const SETTLE_SEED: u8 = 201;
 
-/// A bank with other customers, one of them frozen, and the customer with seed 1.
+/// Creates a gateway that knows the customer with seed 1 and `OTHERS` more, one of them frozen.
 fn bank(full_sync: FullSync) -> (World, usize) {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, full_sync);
@@ -42,7 +42,7 @@ fn only_exempt_peers_get_other_customers() {
         }
         world.connect(peer, gateway, Over::Gossip);
         world.pass(60);
-        // Neither sessions, pushes nor gossip may leak this one.
+        // This new customer must not leak to a filtered peer through sync, pushes or gossip.
         world.add_customers(gateway, 100..101, false);
         world.pass(700);
         let expected = if gets_all { OTHERS + 2 } else { 1 + usize::from(is_customer) };

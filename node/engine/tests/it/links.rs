@@ -1,4 +1,5 @@
-//! Links: sessions that start over, peers that misbehave, strangers and their budget.
+//! Tests of link authentication, session restarts, protocol violations, rate limits and payment
+//! links.
 
 use crate::bank::author;
 use crate::device::Leaves;
@@ -10,7 +11,7 @@ use hundi_engine::limits::{
 };
 use hundi_engine::{Command, Config, Event, Input, LinkId, LinkKind};
 
-/// A peer whose other end is the test itself has linked.
+/// Returns the input for an incoming link whose peer the test plays itself.
 fn link_up(link: LinkId) -> Input {
     Input::LinkUp { link, handshake_hash: [1; 32], initiator: false, kind: LinkKind::Mesh }
 }
@@ -63,7 +64,7 @@ fn what_fell_out_of_a_session_comes_with_a_later_one() {
     world.connect(a, b, Over::Gossip);
     world.run();
     world.assert_converged();
-    // Known to one side without any link carrying it: as if gossip had lost it.
+    // Simulate lost gossip: give the item to one side and discard its outputs.
     let bytes = world.grant(11, 0, 0);
     world.devices[b].handle(world.now_ms, Input::Gossip { handle: 77, bytes });
     world.devices[b].leaves.clear();
@@ -106,7 +107,7 @@ fn links_are_bounded() {
     assert_eq!(world.devices[device].engine.peers().len(), LINKS_MAX);
 }
 
-/// A link that says nothing for its place, or says much and brings nothing.
+/// Opens unauthenticated links that each send only an already known item.
 fn strangers(world: &mut World, device: usize, numbers: core::ops::Range<u64>) {
     for number in numbers {
         let link = LinkId(number);
@@ -116,7 +117,8 @@ fn strangers(world: &mut World, device: usize, numbers: core::ops::Range<u64>) {
     }
 }
 
-/// Strangers hold every link, and more of them come: a payee gets a place, proves its key, and keeps it.
+/// Unauthenticated peers fill every link slot and keep connecting. A payee still gets a slot,
+/// authenticates and keeps it.
 #[test]
 fn strangers_do_not_keep_a_payee_from_the_gateway() {
     let mut world = World::new();
@@ -125,7 +127,7 @@ fn strangers_do_not_keep_a_payee_from_the_gateway() {
     let gateway = world.add_gateway();
     strangers(&mut world, gateway, 1_000_000..1_000_000 + LINKS_MAX as u64);
     let link = world.connect(payee, gateway, Over::Link);
-    // They come faster than the payee can prove its key.
+    // More unauthenticated peers connect before the payee's key proof arrives.
     strangers(&mut world, gateway, 2_000_000..2_000_100);
     world.run();
     strangers(&mut world, gateway, 3_000_000..3_000_000 + 2 * LINKS_MAX as u64);
@@ -160,7 +162,8 @@ fn a_stranger_gets_others_entries_under_a_budget_only() {
     world.run();
     let got = |world: &World, device: usize| world.devices[device].engine.status().entries;
     assert_eq!(got(&world, stranger), STRANGER_ITEMS_MAX as usize);
-    // Whoever has proved a key that is certified here by now gets all the rest at once.
+    // The authenticated peer's key is certified by now, so it gets the remaining entries without a
+    // rate limit.
     world.pass(40);
     assert_eq!(got(&world, prover), held);
     let earned = 40_000 / STRANGER_ITEM_MS as usize;
@@ -169,7 +172,8 @@ fn a_stranger_gets_others_entries_under_a_budget_only() {
     assert_eq!(got(&world, stranger), held, "the rest in time");
 }
 
-/// How many of these openings, with a value of nothing that is held, are answered.
+/// Sends `openings` session openings with a mismatching fingerprint, and returns how many are
+/// answered.
 fn answered(world: &mut World, device: usize, link: LinkId, openings: u64) -> u64 {
     let open = [&[1][..], &[9; 8]].concat();
     let answered = (0..openings).filter(|_| {
@@ -180,14 +184,15 @@ fn answered(world: &mut World, device: usize, link: LinkId, openings: u64) -> u6
     answered.count() as u64
 }
 
-/// Every comparison walks over a part of what is held, and it is the peer that asks for it.
+/// Each comparison scans part of the replica at the peer's request, so it must be rate-limited.
 #[test]
 fn a_peer_has_a_share_of_comparisons_and_no_more() {
     let mut world = World::new();
     let device = world.add(1, 0);
     world.publish(device, (50..250).map(|seed| world.grant(seed, 0, 0)).collect());
     let core = world.devices[device].engine.replica().core_len() as u64;
-    // An answer looks at every author and every bank, and has 28 and 8 symbols.
+    // Each response scans every author and bank record, and produces 28 and 8 reconciliation
+    // symbols for them.
     let banks = world.devices[device].engine.replica().head_elements().count() as u64;
     let share = |scans| scans * SCAN_AUTHORS_MIN / (core + 28 + banks + 8);
     let about = |share: u64, count: u64| (share - 2..=share + 2).contains(&count);
@@ -203,7 +208,7 @@ fn a_peer_has_a_share_of_comparisons_and_no_more() {
     assert!(about(strangers / 2, later), "{later} half a minute later");
     assert_eq!(world.devices[device].engine.peers().len(), 1, "it is nobody's fault");
 
-    // A certified key gets more, and not without end.
+    // A certified peer gets a larger budget, which is still finite.
     let prover = world.add(2, 0);
     let records: Vec<Vec<u8>> = world.devices[prover].store.items.values().cloned().collect();
     world.command(device, Command::Publish(ask::Publish { items: records }));
@@ -220,7 +225,8 @@ fn a_peer_has_a_share_of_comparisons_and_no_more() {
     assert!(about(certified, count), "{count} of about {certified}");
 }
 
-/// A payer and a payee who have met nobody but their bank, and what the payer would say first.
+/// Creates an unconnected payer and payee with one signed payment. Also returns the payment's id
+/// and offer.
 fn at_a_stall() -> (World, [usize; 2], hundi_ledger::id::Hash, Vec<u8>) {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
@@ -246,11 +252,11 @@ fn a_payment_link_carries_the_offer_and_its_answer_and_nothing_else() {
     }
     let device = &world.devices[payer];
     assert_eq!(device.engine.offer_of(&id, &device.store), None, "it is answered");
-    // The same again, as after a link that was cut before the answer: the same answer.
+    // A repeated offer, as after a link was cut before the reply, gets the receipt again.
     let link = world.connect(payer, payee, Over::Payment);
     world.input(payee, Input::Message { link, bytes: offer });
     assert_eq!(world.frames_in_flight(), 1);
-    // Neither what is fresh nor time makes anybody speak.
+    // Neither new items nor timers cause traffic on a payment link.
     world.run();
     world.publish(payer, vec![world.grant(11, 0, 0)]);
     world.pass(200);
@@ -273,7 +279,7 @@ fn what_does_not_belong_on_a_payment_link_counts_as_misbehaviour() {
     assert!(world.devices[payee].engine.peers().is_empty());
 }
 
-/// What decides how long a payee shows itself to its payer.
+/// Drivers use `awaits_payment` to decide how long a payee advertises itself to its payer.
 #[test]
 fn a_request_waits_for_its_payment_until_it_is_accepted_or_expires() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -289,7 +295,8 @@ fn a_request_waits_for_its_payment_until_it_is_accepted_or_expires() {
     assert!(!awaits(&world, payee, request.expires), "accepted");
 }
 
-/// What decides whether a payer asks those who hold the same: an answer is in no core.
+/// Receipts are not in the replicated core, so drivers use `awaits_answer` to decide whether to
+/// connect to peers with an equal digest.
 #[test]
 fn a_payer_awaits_an_answer_until_it_has_come_and_gets_it_of_one_in_sync() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -298,7 +305,7 @@ fn a_payer_awaits_an_answer_until_it_has_come_and_gets_it_of_one_in_sync() {
     let request = world.request(payee, 1_000);
     let id = world.pay(payer, &request);
     assert!(awaits(&world, payer));
-    // The payment arrives, its answer does not.
+    // Deliver the payment, then cut the link before the receipt arrives.
     while world.devices[payee].engine.payment(&id, &world.devices[payee].store).is_none() {
         assert!(world.deliver_one());
     }

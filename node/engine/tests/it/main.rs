@@ -1,5 +1,5 @@
-//! The engine through its public interface: several devices, a bank, stores that acknowledge when
-//! told to, and links that can be cut.
+//! Integration tests of the engine's public API, with simulated devices, a mock bank, manually
+//! acknowledged stores and links that can be cut.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod alerts;

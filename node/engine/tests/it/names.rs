@@ -1,4 +1,4 @@
-//! Payer and payee see each other's verified names, and nobody else does.
+//! Tests that only a payment's payer and payee learn each other's verified names.
 
 use crate::bank::{author, sealing};
 use crate::world::{Over, World};

@@ -1,4 +1,4 @@
-//! What a gateway tells a payee of payments that its bank has decided.
+//! Tests of a gateway's notifications to a payee about payments that the bank has already decided.
 
 use crate::bank::author;
 use crate::world::{Over, World};
@@ -9,7 +9,8 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Key;
 
-/// A payer whose payee is away, the payee, and the gateway that the payee meets later: it is a relay.
+/// Fixture with a payer, an offline payee, and a relay that plays the gateway to which the payee
+/// later connects.
 struct Away {
     world: World,
     payer: usize,
@@ -25,17 +26,18 @@ impl Away {
         Self { world, payer, payee, gateway }
     }
 
-    /// Payments that their payee hears nothing of.
+    /// Makes `count` payments that do not reach the payee.
     fn pay(&mut self, count: u64) -> Vec<Hash> {
         (1..=count).map(|n| self.world.paid(self.payer, self.payee, n)).collect()
     }
 
-    /// What a bank sends about them: grants, a checkpoint with these outcomes, the entries.
+    /// Builds the bank's notification for these payments: grants, a checkpoint with `outcome`, and
+    /// the entries.
     fn news(&self, ids: &[Hash], outcome: Outcome, serials: &[u16]) -> Vec<Vec<u8>> {
         self.news_of(self.payer, 1, ids, outcome, serials)
     }
 
-    /// The same of another payer than the first.
+    /// Like `notification`, for any payer.
     fn news_of(
         &self,
         payer: usize,
@@ -56,7 +58,7 @@ impl Away {
         items
     }
 
-    /// The payee meets the gateway, which tells it.
+    /// Connects the payee to the gateway, which sends it `items`.
     fn tell(&mut self, items: Vec<Vec<u8>>) {
         let link = self.world.connect(self.payee, self.gateway, Over::Gossip);
         self.world.run();
@@ -78,7 +80,7 @@ fn a_payee_that_was_away_shows_what_was_decided_signs_nothing_and_answers() {
         (Outcome::RejectedLate, "rejected"),
         (Outcome::Returned, "refused"),
     ] {
-        // Also when the grant that it was signed under has lapsed and is not shown any more.
+        // Also cover the case where the spending grant has expired and is not sent.
         for serials in [&[0, 1][..], &[0]] {
             let mut away = Away::new();
             let ids = away.pay(6);
@@ -96,7 +98,7 @@ fn a_payee_that_was_away_shows_what_was_decided_signs_nothing_and_answers() {
             assert_eq!(away.told(link), 0, "it has not said that it has them");
             away.world.pass(3);
             assert_eq!(away.told(link), 1);
-            // Neither now nor after a start.
+            // The payee signs no verdict after a restart either.
             away.world.crash(away.payee);
             away.world.connect(away.payee, away.gateway, Over::Gossip);
             away.world.pass(60);
@@ -116,7 +118,7 @@ fn what_comes_while_a_session_runs_is_taken_all_the_same() {
     away.world.run();
     let items = away.news(&ids, Outcome::Settled, &[0, 1]);
     away.world.command(away.gateway, Command::Tell(ask::Tell { link, items }));
-    // The payee begins a session before anything of it arrives.
+    // The payee starts a sync session before the notification arrives.
     away.world.now_ms += 120_000;
     away.world.input(away.payee, hundi_engine::Input::Tick);
     away.world.run();
@@ -174,19 +176,19 @@ fn what_was_taken_back_is_refused_though_the_bank_has_paid_it() {
     let id = away.world.pay(away.payer, &request);
     let withdraw = Command::Withdraw(ask::Withdraw { request: request.request });
     assert_eq!(away.world.command(away.payee, withdraw.clone()), Answer::Withdraw(None));
-    // Another sale begins meanwhile.
+    // The payee issues another request in the meantime.
     let _next = away.world.request(away.payee, 43);
     let items = away.news(&[id], Outcome::Settled, &[0, 1]);
     away.tell(items);
     let view = away.world.view(away.payee, &id);
     assert_eq!(view.verdict, Some(PayeeVerdict::RefusedRequest));
-    // The bank hears of it, and nobody takes that back by asking again.
+    // The refusal reaches the gateway, and withdrawing again changes nothing.
     let receipts = away.world.devices[away.gateway].engine.replica().receipts().count();
     assert_eq!(receipts, 1);
     assert_eq!(away.world.command(away.payee, withdraw), Answer::Withdraw(None));
 }
 
-/// Two customers pay one code while the shop's phone is off.
+/// Two customers pay the same request while the shop's phone is off.
 #[test]
 fn second_settled_payment_of_a_request_is_kept() {
     let mut away = Away::new();

@@ -1,4 +1,4 @@
-//! What the bank's records do to a wallet: outcomes, lapses, limits, the next grant.
+//! Tests of how bank records affect a wallet: payment outcomes, expiry, limits and new grants.
 
 use crate::bank::{amount, author};
 use crate::world::{Over, World, pair, pay};
@@ -33,7 +33,7 @@ fn an_outcome_that_comes_after_bank_time_is_taken_all_the_same() {
     assert_eq!(world.word(payee, &id), "lapsed");
     world.decide(payee, 1, id, Outcome::Settled);
     assert_eq!(world.word(payee, &id), "settled");
-    // And what was settled may yet be returned, where the bank says so.
+    // A later checkpoint can still return a settled payment.
     world.decide(payee, 1, id, Outcome::Returned);
     assert_eq!(world.word(payee, &id), "refused");
     assert_eq!(world.view(payee, &id).outcome, Some(Outcome::Returned));
@@ -44,7 +44,8 @@ fn an_unnamed_payment_below_the_frontier_is_not_taken_for_settled() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
-    // The bank's word about a later entry; whether ours is on the chain to it, nobody can see.
+    // The checkpoint's frontier is a later entry, and the payee cannot tell whether its payment is
+    // on that chain.
     let elsewhere = Hash([9; 32]);
     world.publish(payee, vec![world.bank.checkpoint(author(1), 1, Some((5, elsewhere)), &[])]);
     assert_eq!(world.word(payee, &id), "received");
@@ -53,7 +54,7 @@ fn an_unnamed_payment_below_the_frontier_is_not_taken_for_settled() {
     assert!(world.devices[payee].store.items.contains_key(&key), "kept and pushed as evidence");
 }
 
-/// A bank that goes on from an old copy of its books signs newer records that decide less.
+/// A bank restored from a backup signs newer checkpoints that decide fewer entries.
 #[test]
 fn what_newer_records_admit_again_is_pushed_again_on_the_same_link() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -144,7 +145,7 @@ fn a_payee_that_was_away_while_the_bank_settled_hears_of_it_at_the_next_contact(
     world.run();
     assert_eq!(world.word(payee, &id), "settled");
     assert_eq!(world.balance(payee).received_settled, amount(1_000));
-    // Not for ever: bank time ends it.
+    // The payer deletes the entry once bank time passes the claim period.
     let key = Key::entry(author(1), id);
     assert!(world.devices[payer].store.items.contains_key(&key));
     world.publish(payer, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
@@ -166,7 +167,7 @@ fn a_signed_refusal_is_kept_and_pushed_until_the_bank_has_returned_what_it_settl
     world.run();
     assert_eq!(world.word(payee, &id), "refused", "one request, one payment");
     world.cut_all();
-    // The entry was faster at the bank than the refusal.
+    // The payment reached the bank before its refusal did.
     world.decide(payee, 3, id, Outcome::Settled);
     world.run();
     let receipts = |world: &World| {
@@ -185,8 +186,8 @@ fn a_signed_refusal_is_kept_and_pushed_until_the_bank_has_returned_what_it_settl
     assert!(!receipts(&world).0, "the entry goes when claims have ended");
 }
 
-/// Books that were restored from a copy have met the checkpoint that settled it, and lack the payment. Relays carry
-/// nothing that is decided: the payee brings it to a gateway, until a checkpoint names it.
+/// A bank restored from a backup has the checkpoint that settled a payment, but not the payment.
+/// Relays do not carry decided entries, so the payee resubmits it until a checkpoint lists it.
 #[test]
 fn what_a_bank_says_that_it_lacks_its_payee_brings_to_a_gateway() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -217,7 +218,7 @@ fn what_a_bank_says_that_it_lacks_its_payee_brings_to_a_gateway() {
     assert!(!is_brought(true, true), "it has arrived");
 }
 
-/// Books that were restored from a copy sign a newer checkpoint that knows nothing of it.
+/// A bank restored from a backup signs a newer checkpoint that omits the settled payment.
 #[test]
 fn what_a_bank_has_settled_and_lost_its_payee_brings_once_more_also_after_a_start() {
     for starts in [false, true] {

@@ -1,4 +1,5 @@
-//! A sum that takes both halves of a limit is paid in parts, and its payee takes all of them or none.
+//! Tests of multi-part payments. An amount that spans both grants of an offline limit is split, and
+//! the payee accepts all parts or none.
 
 use crate::bank::{amount, author};
 use crate::renewal::{PHONE, left, village};
@@ -13,14 +14,14 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::PaymentRequest;
 
-/// The entries that pay a device, in their order: sum and state.
+/// Returns the amount and state of a device's incoming entries, in log order.
 fn incoming(world: &World, device: usize) -> Vec<(u64, &'static str)> {
     let mut all: Vec<_> = world.history(device).into_iter().filter(|it| !it.outgoing).collect();
     all.sort_by_key(|it| it.sequence);
     all.iter().map(|it| (it.sum.minor(), it.state.word())).collect()
 }
 
-/// A sale of 800 that was paid, and its two parts: 500 and 300. The payee has neither.
+/// Pays a request for 800 in two parts, 500 and 300, without delivering either.
 fn sale() -> (World, PaymentRequest, [Hash; 2]) {
     let mut world = village();
     let request = world.request(1, 800);
@@ -29,7 +30,7 @@ fn sale() -> (World, PaymentRequest, [Hash; 2]) {
     (world, request, parts)
 }
 
-/// Brings the payee one part, and nothing else.
+/// Delivers exactly one part to the payee.
 fn bring(world: &mut World, part: &Hash) {
     let payer = &world.devices[0];
     let bytes = payer.engine.offer_of(part, &payer.store).unwrap();
@@ -38,7 +39,7 @@ fn bring(world: &mut World, part: &Hash) {
     world.cut(link);
 }
 
-/// Tells the payee that the bank has settled both parts, and brings it those of them.
+/// Gives the payee a checkpoint that settles both parts, then the parts listed in `brought`.
 fn settle(world: &mut World, [first, second]: [Hash; 2], brought: &[Hash]) {
     let named = [(0, first, Outcome::Settled), (1, second, Outcome::Settled)];
     let told = world.bank.checkpoint_with(author(PHONE), 1, Some((1, second)), &named, |told| {
@@ -130,7 +131,7 @@ fn taken_back_between() {
     world.meet(0, 1, 60);
     assert!(are_refused(&world, &parts));
 
-    // Also what the bank has settled.
+    // Parts that the bank has already settled are refused too.
     let (mut world, request, parts) = sale();
     settle(&mut world, parts, &parts[..1]);
     assert_eq!(withdraw(&mut world, &request), None);
@@ -172,7 +173,7 @@ fn two_payers() {
     assert!(are_refused(&world, &parts));
 }
 
-/// A copy of the phone has spent the second half, and the payee has heard of that.
+/// A clone of the payer's phone has spent the second grant, and the payee has seen that payment.
 #[test]
 fn one_part_refused() {
     let mut world = village();

@@ -1,4 +1,4 @@
-//! Paying, being paid, refunding, asking the bank.
+//! Tests of the payment lifecycle: requests, payments, receipts, refunds and command errors.
 
 use crate::bank::{ELSEWHERE, amount, author, sealing};
 use crate::world::{Over, World, pair, pay_with};
@@ -173,7 +173,7 @@ fn refusals_are_signed_once_repeated_and_returned_by_the_bank() {
     };
     let before = receipts(&world);
     assert_eq!(before.len(), 1);
-    // The payer asks again on a new link, and after the payee has restarted.
+    // After the payee restarts and reconnects, it must not sign a second receipt.
     world.crash(payee);
     world.connect(payer, payee, Over::Link);
     world.run();
@@ -258,7 +258,8 @@ fn a_verdict_waits_for_what_is_missing_and_is_final_then() {
     world.connect(payer, payee, Over::Link);
     world.connect(other, payee, Over::Link);
     world.run();
-    // A clock that runs ahead promises too early; time alone lets the payee accept.
+    // The payer's clock is ahead, so it pays before its grant starts. The payee accepts once that
+    // time arrives.
     let request = world.request(payee, 500);
     let now_ms = world.now_ms;
     world.now_ms += 60_000;
@@ -269,7 +270,7 @@ fn a_verdict_waits_for_what_is_missing_and_is_final_then() {
     assert_eq!(world.word(other, &id), "delivered");
     world.pass(120);
     assert_eq!(world.word(other, &id), "received");
-    // A frozen payer is refused for good.
+    // A frozen payer gets a final refusal.
     let request = world.request(payee, 100);
     world.publish(payee, vec![world.bank.freeze(author(1))]);
     let id = world.pay(payer, &request);
@@ -340,7 +341,8 @@ fn payments_that_wait_make_room_for_others() {
     assert_eq!(world.word(honest, &id), "received");
 }
 
-/// A busy stall asks more often in a week than it keeps requests: what is paid or has expired makes room.
+/// A busy stall issues more requests in a week than the table holds, so paid and expired ones are
+/// evicted.
 #[test]
 fn a_busy_stall_goes_on_asking() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -388,7 +390,7 @@ fn what_cannot_be_done_is_said() {
     assert_eq!(world.try_request(payee, Some(0), false), Err(RequestError::ZeroAmount));
     let stranger = world.add_with(Some(9), Default::default(), Default::default());
     assert_eq!(world.try_request(stranger, None, false), Err(RequestError::NotEnrolled));
-    // Nothing was signed by any of this: the first payment is the log's first.
+    // The failed commands signed nothing, so this payment is the log's first entry.
     let id = world.pay(payer, &request);
     assert_eq!(world.view(payer, &id).sequence, 0);
 }

@@ -1,4 +1,4 @@
-//! Refunds in parts, and those that their payee refuses.
+//! Tests of partial and refused refunds.
 
 use crate::bank::{amount, author};
 use crate::world::{Over, World};
@@ -10,8 +10,8 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::receipt::PayeeVerdict;
 
-/// The payer's phone refuses a refund, before or after the bank has settled it: nothing was refunded, and the
-/// shop may sign another one. Its history says why.
+/// The original payer refuses a refund, before or after the bank settles it. The refund then does
+/// not count, the shop's history shows why, and the shop may sign another.
 #[test]
 fn a_refused_refund_can_be_signed_again() {
     for settled_first in [false, true] {
@@ -46,7 +46,7 @@ fn a_refused_refund_can_be_signed_again() {
     }
 }
 
-/// Both phones count what has gone back, and whoever does not know of the last part returns nothing twice.
+/// Both phones track the refunded total, and a retry with an outdated total does not refund twice.
 #[test]
 fn a_payment_is_returned_in_parts() {
     for limit in [0, 5_000] {

@@ -1,4 +1,5 @@
-//! A standing limit: two halves that a phone pays from in turn, and renews at its contacts.
+//! Tests of renewal and recall of a standing offline limit, which consists of two grants (halves)
+//! that a phone spends in turn.
 
 use crate::bank::{START, amount, author, sealing};
 use crate::world::World;
@@ -17,7 +18,8 @@ pub(crate) const PHONE: u8 = 1;
 const HALF: u64 = 500;
 const HOUR: u32 = 3_600;
 
-/// Half of a limit, issued at a time, for a log of which the bank knows so many entries.
+/// Builds a grant for half of the limit, valid from time `at` and from log position
+/// `first_sequence`.
 fn half(world: &World, serial: u16, at: u32, first_sequence: u32) -> Vec<u8> {
     let mut grant = world.bank.grant(author(PHONE), sealing(PHONE), serial, HALF);
     (grant.not_before, grant.expiry) = (at, at + HALF_SECONDS);
@@ -26,7 +28,8 @@ fn half(world: &World, serial: u16, at: u32, first_sequence: u32) -> Vec<u8> {
     world.bank.granted(grant)
 }
 
-/// A phone with both halves, a payee that knows them, and a neighbour who knows nobody.
+/// Creates a phone with both half grants (device 0), a payee that holds them too (1), and an empty
+/// relay (2).
 pub(crate) fn village() -> World {
     let mut world = World::new();
     let (phone, payee) = (world.add(PHONE, 0), world.add(2, 0));
@@ -45,7 +48,8 @@ pub(crate) fn left(world: &World) -> Vec<(u16, u64)> {
     balance.grants.iter().map(|grant| (grant.serial.0, grant.left.minor())).collect()
 }
 
-/// The requests that the phone has signed, oldest first: sequence number, grant, id.
+/// Returns the sequence number, grant serial and id of each grant request that the phone has
+/// signed, oldest first.
 fn requests(world: &World) -> Vec<(u32, u16, Hash)> {
     let device = &world.devices[0];
     let history = device.engine.history(&device.store);
@@ -90,7 +94,7 @@ fn ten_contacts_without_an_answer_and_it_still_pays() {
 fn successor_lost_on_the_way_is_found_in_the_mesh() {
     let mut world = village();
     world.pass(u64::from(13 * HOUR));
-    // The request leaves, and the link is cut before there is an answer.
+    // The grant request is sent, but the link is cut before the bank responds.
     world.meet(0, 2, 60);
     let [(at, _, id)] = requests(&world)[..] else { panic!("{:?}", requests(&world)) };
     let next = half(&world, 3, world.now(), 1);
@@ -102,14 +106,15 @@ fn successor_lost_on_the_way_is_found_in_the_mesh() {
     world.meet(0, 2, 60);
     assert_eq!(left(&world), [(2, HALF), (3, HALF)]);
     assert_eq!(requests(&world).len(), 1);
-    // Away until neither is in force, and the bank out of reach: it asks, and gives back what is left.
+    // Once both grants have expired, the phone signs another request and closes the old grants.
     world.pass(u64::from(HALF_SECONDS));
     assert_eq!(left(&world), []);
     world.meet(0, 2, 60);
     assert!(matches!(requests(&world)[..], [_, (1, 3, _)]));
 }
 
-/// What the bank says once it has decided a log up to an entry: its grants, and what was promised under each.
+/// Builds a checkpoint that decides the log up to `last`, with the total spent under each grant
+/// serial.
 fn decided(world: &World, number: u32, last: (u32, Hash), totals: &[(u16, u64)]) -> Vec<u8> {
     let live = totals.iter().map(|(serial, total)| LiveGrant {
         serial: Serial(*serial),
@@ -122,14 +127,15 @@ fn decided(world: &World, number: u32, last: (u32, Hash), totals: &[(u16, u64)])
     })
 }
 
-/// The last entry that the phone has signed.
+/// Returns the sequence number and id of the phone's last entry.
 fn last(world: &World) -> (u32, Hash) {
     let device = &world.devices[0];
     let history = device.engine.history(&device.store);
     history.iter().map(|it| (it.sequence, it.id)).max_by_key(|(sequence, _)| *sequence).unwrap()
 }
 
-/// By the phone's clock whatever the bank grants has expired: it asks now and then, and not at every contact.
+/// The phone's clock makes every new grant look expired. It must request one only occasionally, not
+/// on every contact.
 #[test]
 fn a_clock_that_is_days_ahead_does_not_use_up_the_log() {
     let mut world = village();
@@ -152,7 +158,8 @@ fn a_clock_that_is_days_ahead_does_not_use_up_the_log() {
     assert_eq!(requests(&world).len(), 2);
 }
 
-/// The next half was on its way when the owner ended the limit: the phone does not ask for more under it.
+/// The next grant was already in transit when the owner closed the limit. The phone must not renew
+/// under it.
 #[test]
 fn a_limit_that_was_ended_is_not_renewed() {
     let mut world = village();
@@ -167,7 +174,7 @@ fn a_limit_that_was_ended_is_not_renewed() {
         world.pass(u64::from(13 * HOUR));
     }
     assert_eq!(requests(&world).len(), 1);
-    // The bank has set it again.
+    // Renewal resumes once the bank sets a limit again.
     let next = [4, 5].map(|serial| half(&world, serial, world.now(), 2));
     let told = [(1, HALF), (2, HALF), (3, 0), (4, 0), (5, 0)];
     let told = decided(&world, 2, last(&world), &told);
@@ -178,7 +185,8 @@ fn a_limit_that_was_ended_is_not_renewed() {
     assert_eq!(requests(&world).len(), 2);
 }
 
-/// A bank has granted by hand, and then set a limit of little more: what was granted stays there to pay from.
+/// The bank issued a grant manually, and then set a slightly higher standing limit. The manual
+/// grant stays spendable.
 #[test]
 fn a_half_does_not_hide_what_was_granted_by_hand() {
     let mut world = World::new();
@@ -210,7 +218,7 @@ fn what_is_recalled_comes_from_the_older_half_first_and_once() {
     let mut world = village();
     let first = recall(&mut world, 300).unwrap();
     assert_eq!((first.len(), left(&world)), (1, vec![(1, 200), (2, 500)]));
-    // Its answer was lost, and the phone died.
+    // Retry after a crash, as if the response had been lost.
     world.crash(0);
     assert_eq!(recall(&mut world, 300).unwrap(), first);
     assert_eq!(left(&world), [(1, 200), (2, 500)]);
@@ -261,7 +269,7 @@ fn a_copy_that_has_heard_of_its_original_recalls_nothing() {
     assert!(world.history(0).iter().all(|it| !it.is_recall));
 }
 
-/// The payee is away, and somebody has the bank settle 1 for its sale of 400.
+/// While the payee is offline, the bank settles a payment of 1 for its request of 400.
 #[test]
 fn a_sale_is_not_paid_by_another_sum_that_the_bank_has_settled() {
     let mut world = village();

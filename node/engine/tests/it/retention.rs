@@ -1,4 +1,5 @@
-//! Deletion of expired receipts and guests, lapsed grants, and a full village's excess.
+//! Tests of the deletion of expired receipts, guest authors and grants, and of eviction from a full
+//! village.
 
 use crate::bank::{ELSEWHERE, START, author};
 use crate::boundary::{RAMPUR, join, phone, records};
@@ -17,7 +18,8 @@ fn receipts(world: &World, device: usize) -> usize {
     world.devices[device].store.items.keys().filter(|it| matches!(it, Key::Receipt(..))).count()
 }
 
-/// Lets days pass. After each, a device gets a bulletin, and a checkpoint if its village is connected.
+/// Advances time by `days`. After each day the device gets a bulletin and, if `is_connected`, a
+/// checkpoint.
 fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
     for _ in 0..days {
         world.pass(DAY);
@@ -29,7 +31,8 @@ fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
     }
 }
 
-/// Two carriers that hold a shop's receipt of a settled payment. The shop has no limit.
+/// Creates two relaying phones that hold a shop's receipt for a settled payment. The shop has no
+/// offline limit, so it is a guest.
 fn market(village: u8) -> (World, [usize; 2]) {
     let mut world = World::new();
     let [payer, shop, one, other] = [(1, 1_000), (SHOP, 0), (3, 1_000), (4, 1_000)]

@@ -1,4 +1,5 @@
-//! Devices with little room: they carry a part of what others pay, and pay and are paid like anybody.
+//! Tests of devices with little storage, which replicate only a range of authors (their scope) but
+//! pay and are paid normally.
 
 use crate::bank::{amount, author, sealing};
 use crate::world::{Over, World};
@@ -39,7 +40,7 @@ fn devices_with_little_room_pay_each_other() {
                 assert_eq!(world.word(device, id), "received", "{seeds:?}");
             }
         }
-        // Carried on to whoever keeps everybody, with the session or the next.
+        // The entries reach the unscoped relay in this sync session or the next.
         world.pass(60);
         assert_eq!(world.devices[relay].engine.status().entries, 3, "{seeds:?}");
         world.crash(payee);
@@ -63,7 +64,8 @@ fn devices_with_little_room_pay_each_other() {
     assert!(paid >= 2, "some payers lie outside the scope of their payee");
 }
 
-/// What others pay outside its scope a device verifies, keeps and compares, and says so only then.
+/// A device verifies, caches and cross-checks entries from outside its scope, and accepts them for
+/// gossip only after verification.
 #[test]
 fn a_device_with_little_room_carries_what_lies_outside() {
     let mut world = World::new();
@@ -84,7 +86,7 @@ fn a_device_with_little_room_carries_what_lies_outside() {
     assert!(world.holds_proof(phone, &author(outside)));
 }
 
-/// A peer that keeps a part of what others pay is in sync, and carries nothing of the rest.
+/// A scoped peer can be in sync without holding payments from outside its scope.
 #[test]
 fn who_keeps_a_part_is_no_carrier_of_the_rest() {
     let mut world = World::new();
@@ -102,7 +104,8 @@ fn who_keeps_a_part_is_no_carrier_of_the_rest() {
     }
 }
 
-/// Whoever pays and whoever is frozen stays, also where a start reads every item in whatever order.
+/// Out-of-scope payers and frozen authors survive a restart, including a full load in any item
+/// order.
 #[test]
 fn a_load_in_full_forgets_nobody_for_somebody_else() {
     let mut world = World::new();
@@ -137,7 +140,7 @@ fn a_load_in_full_forgets_nobody_for_somebody_else() {
     assert_eq!(carried(&world), before, "without them");
 }
 
-/// Another scope on the next start: what is summed up is summed up anew.
+/// Starting with a different scope rebuilds the author summaries.
 #[test]
 fn a_device_may_change_its_scope_between_starts() {
     let mut world = World::new();
@@ -154,7 +157,7 @@ fn a_device_may_change_its_scope_between_starts() {
         assert_eq!(replica.scope() == Range::ALL, bits == 0);
         assert!((least..=most).contains(&replica.core_len()), "{bits}: {}", replica.core_len());
         assert_eq!(of.engine.digest() == all, bits == 0);
-        // Few enough to be kept in the cache: nothing is lost while the scope is narrow.
+        // The out-of-scope authors fit in the cache, so a narrow scope loses none.
         assert_eq!(replica.authors().len(), 71);
         world.crash(device);
         assert_eq!(world.devices[device].engine.replica().scope().bits(), bits);

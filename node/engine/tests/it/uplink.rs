@@ -1,4 +1,4 @@
-//! What a phone sends and receives over mobile data.
+//! Tests of what a phone exchanges with its bank's gateway over mobile data.
 
 use crate::bank::{author, sealing};
 use crate::world::{Over, World};
@@ -17,7 +17,8 @@ const CARRIER: u8 = 1;
 const SHOP: u8 = 2;
 const PAYERS: Range<u8> = 10..30;
 
-/// A market that is offline. Each payer has paid the shop, and the carrier has met the shop.
+/// Creates an offline market in which each payer has paid the shop, and a relaying phone (the
+/// carrier) has synced with the shop.
 fn market() -> (World, [usize; 3], Vec<Hash>) {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
@@ -68,7 +69,7 @@ fn carrier_hands_in_strangers_payments_and_brings_the_outcomes_back() {
     assert_eq!(world.told(gateway), payments.iter().copied().collect());
     assert_eq!(demand(&world, carrier), None);
 
-    // The bank decides after the link has closed, so the carrier has to ask again.
+    // The bank decides after the link has closed, so the carrier must connect again.
     for (seed, id) in PAYERS.zip(&payments) {
         world.decide(gateway, seed, *id, Outcome::Settled);
     }
@@ -89,7 +90,7 @@ fn notification_of_a_known_payment_is_confirmed_before_an_idle_phone_disconnects
     assert_eq!(world.devices[gateway].engine.peers()[0].told, 1);
 }
 
-/// A phone that has paid online, so that the payment is settled and has no receipt.
+/// Creates a phone whose payment was settled online, and so has no receipt.
 fn settled_online() -> (World, [usize; 3], Hash) {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
@@ -253,7 +254,8 @@ fn neighbours_are_named_only_to_the_phones_own_bank() {
         world
             .publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
         let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
-        // Where data is free, a phone also asks for the authors whose records it carries.
+        // Without a scope or data budget, the phone would also subscribe to every author that it
+        // knows.
         set_budget(&mut world, phone, Some(700_000));
         world.devices[phone].config.scope_bits = 1;
         world.crash(phone);

@@ -1,5 +1,6 @@
-//! Phones' pages that are linked with a box in their village, and couriers. The box knows everybody and no page knows another: a
-//! fresh network would hide that a page cannot find its payments by itself.
+//! Tests of web wallets and couriers at a village hub (box). The hub knows every author and the
+//! wallets know only themselves, because a fresh network would hide that a wallet cannot find its
+//! payments unaided.
 
 use crate::bank::author;
 use crate::device::Store;
@@ -15,7 +16,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 const LIMIT: u64 = 100_000;
-/// The first device is the box, so a page's number is its seed.
+/// The hub is device 0, so each wallet's device index equals its seed.
 const BOX: usize = 0;
 const PAYER: usize = 1;
 const PAYEE: usize = 2;
@@ -43,7 +44,7 @@ fn open(world: &mut World, page: usize) -> LinkId {
     link
 }
 
-/// Somebody looks at the wallet; returns the bytes that went over the link.
+/// Connects a wallet to the hub, syncs and disconnects. Returns the bytes transferred.
 fn look(world: &mut World, page: usize) -> usize {
     let before = world.bytes;
     let link = open(world, page);
@@ -62,7 +63,7 @@ fn letters(world: &World) -> usize {
     world.devices[BOX].store.state.keys().filter(|key| key.starts_with(b"letter/")).count()
 }
 
-/// A courier leaves answers at the box, and takes its parcel.
+/// Has a courier deliver the bank's `answers` to the hub, and returns the parcel that it collects.
 fn carry(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
     let link = open(world, courier);
     parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
@@ -71,7 +72,7 @@ fn carry(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
     world.parcel.take().unwrap()
 }
 
-/// Entries, receipts, and the rest.
+/// Counts the entries, receipts and other items.
 fn kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
     items.iter().fold([0; 3], |mut counts, item| {
         counts[match Item::decode(&world.bank.id(), item).unwrap() {
@@ -137,7 +138,7 @@ fn catching_up_costs_the_same_whatever_others_have_paid() {
         let mut world = village(22);
         let links: Vec<LinkId> = (3..=12).map(|page| open(&mut world, page)).collect();
         for at in 0..others {
-            // Half of their payees are there, and half are off.
+            // Half of the payees are connected, and half are offline.
             world.paid(3 + at % 10, 3 + (at + 1) % 10 + 10 * (at % 2), 100);
         }
         links.into_iter().for_each(|link| world.cut(link));
@@ -242,7 +243,7 @@ fn a_stranger_gets_no_letter_and_no_parcel_and_cannot_readdress_a_payment() {
     open(&mut world, stranger);
     let link = open(&mut world, THIRD);
     let id = world.paid(PAYER, PAYEE, 300);
-    // A neighbour has seen the code, and posts it to itself.
+    // A third wallet has seen the payment's QR code, and submits it addressed to itself.
     let payer = &world.devices[PAYER];
     let offer = payer.engine.offer_of(&id, &payer.store).unwrap();
     let bytes = [&[19][..], &author(3).to_bytes(), &offer[1..]].concat();
@@ -271,7 +272,7 @@ fn couriers_bring_a_hundred_payments_to_the_bank_and_the_answers_back() {
     assert!(parcel.items.iter().map(Vec::len).sum::<usize>() < 55_000);
     assert_eq!(world.entries_stored(courier), 0, "it merges nothing");
 
-    // One who is lost, and one who makes answers up, change nothing.
+    // Neither a lost parcel nor a forged response changes the next parcel.
     world.crash(BOX);
     let mut forged = world.bank.checkpoint(author(1), 9, Some((0, paid[0].2)), &[]);
     *forged.last_mut().unwrap() ^= 1;
@@ -370,7 +371,7 @@ fn nobody_answers_a_payment_that_there_is_not() {
     let bytes = [&[20][..], &author(1).to_bytes(), &[7; 32], &[0; 6]].concat();
     world.input(BOX, Input::Message { link, bytes: bytes.clone() });
     assert_eq!(letters(&world), 0);
-    // The same words about one that there is.
+    // The same message is stored if the payment exists.
     let id = world.pay_at_stall(PAYER, THIRD, 300);
     world.run();
     let paid = letters(&world);
@@ -380,7 +381,7 @@ fn nobody_answers_a_payment_that_there_is_not() {
     assert_eq!((paid, letters(&world)), (1, 2));
 }
 
-/// With `KEEP` naming a folder, the box of today is kept there.
+/// Set `KEEP` to a directory to save the current release's hub store there as a fixture.
 #[test]
 fn the_box_of_an_earlier_release_has_its_letters() {
     let mut world = village(3);

@@ -1,4 +1,4 @@
-//! Several devices, the links between them, and a clock that only the test moves.
+//! Test harness: simulated devices, the links between them, and a manually advanced clock.
 
 use crate::bank::{Issuer, START, amount, author, keys, sealing};
 use crate::device::{Device, Leaves, Store};
@@ -22,7 +22,7 @@ use hundi_ledger::sign::SecretKey;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-/// The last tag of a message that every release knows.
+/// The highest message tag that every release supports.
 const TAG_KNOWN_LAST: u8 = 18;
 pub const TAG_VILLAGE: u8 = 27;
 
@@ -32,7 +32,7 @@ pub enum Over {
     Gossip,
     Payment,
     Post,
-    /// A page, first, with its bank.
+    /// A link from a phone (the first device) to its bank's gateway.
     Bank,
 }
 
@@ -57,9 +57,9 @@ pub struct World {
     handles: BTreeMap<(usize, u64), Vec<u8>>,
     next: u64,
     pub delivered: u64,
-    /// Bytes of the frames that were delivered.
+    /// Total size of the delivered frames, in bytes.
     pub bytes: usize,
-    /// The last parcel that a page was given, and the one that comes.
+    /// The last complete courier parcel that a wallet received.
     pub parcel: Option<Parcel>,
     receiving: ParcelReceiver,
     /// The number of the last checkpoint that [`World::decide`] has signed.
@@ -101,29 +101,30 @@ impl World {
         self.devices.len() - 1
     }
 
-    /// A device of an enrolled author with a grant of `limit`, or none at 0. It knows its own
-    /// records and nobody else's.
+    /// Adds an enrolled device with a spending grant of `limit`, or none if that is 0. It holds
+    /// only its own records.
     pub fn add(&mut self, seed: u8, limit: u64) -> usize {
-        // Every other device drops all it can from memory after every call: nobody can tell.
+        // Devices with even seeds cache no authors between calls, which must not change their
+        // behaviour.
         let keep = if seed.is_multiple_of(2) { 0 } else { RESIDENT_AUTHORS_MAX };
         let config = Config { resident_authors: keep, ..Config::default() };
         self.add_as(seed, limit, config)
     }
 
-    /// [`World::add`] with a configuration.
+    /// Like [`World::add`], with an explicit configuration.
     pub fn add_as(&mut self, seed: u8, limit: u64, config: Config) -> usize {
         let device = self.add_with(Some(seed), config, Store::default());
         self.publish(device, self.records(seed, limit));
         device
     }
 
-    /// A grant of an author's bank.
+    /// Returns a signed grant for the author `seed`, as an encoded item.
     pub fn grant(&self, seed: u8, serial: u16, limit: u64) -> Vec<u8> {
         self.bank.granted(self.bank.grant(author(seed), sealing(seed), serial, limit))
     }
 
-    /// What makes others carry what an author signs: its bank's certificate, its enrolment, and a grant of
-    /// `limit`, or none at 0.
+    /// Returns the records that peers need to relay an author's entries: the bank's certificate,
+    /// the enrolment grant and, unless `limit` is 0, a spending grant.
     pub fn records(&self, seed: u8, limit: u64) -> Vec<Vec<u8>> {
         let certificate = self.bank.certificate_of(author(seed).bank);
         let mut items = vec![certificate, self.grant(seed, 0, 0)];
@@ -131,23 +132,23 @@ impl World {
         items
     }
 
-    /// Another device with all that this one has stored, its key included.
+    /// Adds a clone of a device, with the same key and store.
     pub fn add_copy(&mut self, device: usize) -> usize {
         let Device { seed, store, .. } = &self.devices[device];
         self.add_with(*seed, Config::default(), store.clone())
     }
 
-    /// A relay that knows the bank.
+    /// Adds a relay that holds the bank's certificate.
     pub fn add_relay(&mut self) -> usize {
         self.add_relay_with(Config::default())
     }
 
-    /// A bank's gateway that has heard of nobody.
+    /// Adds a gateway that knows no customers and does not filter its peers.
     pub fn add_gateway(&mut self) -> usize {
         self.add_relay_with(Config { intake: true, ..Config::default() })
     }
 
-    /// A gateway of this release, which sends each peer only what concerns it.
+    /// Adds a gateway that sends each peer only the records that concern it.
     pub fn add_filtering_gateway(&mut self, bank: u16, full_sync: FullSync) -> usize {
         let gateway = self.add_gateway();
         self.control(gateway, Control::Filter { bank: BankNumber(bank), full_sync });
@@ -168,7 +169,7 @@ impl World {
         self.connect(device, gateway, Over::Bank)
     }
 
-    /// One short connection to the bank. Returns the bytes that it took.
+    /// Connects a device to its bank for five seconds. Returns the bytes transferred.
     pub fn call_bank(&mut self, device: usize, gateway: usize) -> usize {
         let (before, link) = (self.bytes, self.connect_uplink(device, gateway));
         self.pass(5);
@@ -176,7 +177,7 @@ impl World {
         self.bytes - before
     }
 
-    /// The authors of whom a device stores any record.
+    /// Returns the authors of which a device stores any record.
     pub fn known(&self, device: usize) -> BTreeSet<AuthorId> {
         let subjects = self.devices[device].store.items.keys().map(Key::subject);
         let author = |subject| if let Subject::Author(it) = subject { Some(it) } else { None };
@@ -187,7 +188,8 @@ impl World {
         self.devices[device].engine.mesh_status(self.now())
     }
 
-    /// Tells a device of further customers, each with an enrolment and a limit.
+    /// Gives a device the records of generated customers, each with an enrolment grant and a
+    /// spending grant.
     pub fn add_customers(&mut self, device: usize, numbers: Range<u32>, is_frozen: bool) {
         let records = |number: u32| {
             let key = SecretKey::from_seed(blake3::hash(&number.to_le_bytes()).as_bytes());
@@ -206,7 +208,7 @@ impl World {
         device
     }
 
-    /// Signs the next entry of a log, with the body that its header gets: nobody's wallet made it.
+    /// Signs the next entry of a log, bypassing the wallet. `body` builds the body from the header.
     pub fn write(
         &self,
         seed: u8,
@@ -235,7 +237,7 @@ impl World {
         self.collect(device);
     }
 
-    /// Puts what left a device on the wire.
+    /// Moves a device's network output into the in-flight queue.
     fn collect(&mut self, from: usize) {
         for leaves in std::mem::take(&mut self.devices[from].leaves) {
             match leaves {
@@ -303,7 +305,7 @@ impl World {
         self.drop_wire(link.0);
     }
 
-    /// Two devices are linked for so long.
+    /// Connects two devices for `seconds`, then disconnects them.
     pub fn meet(&mut self, a: usize, b: usize, seconds: u64) {
         let link = self.connect(a, b, Over::Link);
         self.pass(seconds);
@@ -316,7 +318,7 @@ impl World {
         self.in_flight.clear();
     }
 
-    /// Delivers one frame; false when nothing is in flight.
+    /// Delivers one frame or gossip message. Returns false if none is in flight.
     pub fn deliver_one(&mut self) -> bool {
         let Some(flies) = self.in_flight.pop_front() else { return false };
         self.delivered += 1;
@@ -339,7 +341,7 @@ impl World {
         true
     }
 
-    /// Something is gossiped to a device alone, and what it passes on of it is lost.
+    /// Gossips an item to one device, and drops the copies that it forwards.
     pub fn gossip_to(&mut self, device: usize, bytes: &[u8]) {
         self.in_flight.push_front(InFlight::Gossip { to: device, bytes: bytes.to_vec() });
         self.deliver_one();
@@ -349,12 +351,12 @@ impl World {
         self.in_flight.retain(|flies| !lost(flies));
     }
 
-    /// How many frames are on their way.
+    /// Returns the number of undelivered link frames.
     pub fn frames_in_flight(&self) -> usize {
         self.in_flight.iter().filter(|flies| matches!(flies, InFlight::Frame { .. })).count()
     }
 
-    /// Delivers until nothing is in flight.
+    /// Delivers messages until none is in flight.
     pub fn run(&mut self) {
         let mut frames = 0;
         while self.deliver_one() {
@@ -363,7 +365,7 @@ impl World {
         }
     }
 
-    /// Lets time pass, ticking every device that asked for it, and delivers everything.
+    /// Advances the clock by `seconds`, firing due timers and delivering all messages.
     pub fn pass(&mut self, seconds: u64) {
         let until = self.now_ms + seconds * 1000;
         loop {
@@ -444,7 +446,7 @@ impl World {
         self.try_pay(device, request).unwrap()
     }
 
-    /// Asks, pays, and delivers everything.
+    /// Requests and pays `minor` units, then delivers all messages. Returns the payment's id.
     pub fn paid(&mut self, payer: usize, payee: usize, minor: u64) -> Hash {
         let request = self.request(payee, minor);
         let id = self.pay(payer, &request);
@@ -452,14 +454,14 @@ impl World {
         id
     }
 
-    /// [`World::offer_at_stall`], and it is accepted.
+    /// Like [`World::offer_at_stall`], and asserts that the payee accepts.
     pub fn pay_at_stall(&mut self, payer: usize, payee: usize, minor: u64) -> Hash {
         let id = self.offer_at_stall(payer, payee, minor);
         assert_eq!(self.word(payee, &id), "received");
         id
     }
 
-    /// A payment at a stall: nothing but the offer and its answer goes from phone to phone.
+    /// Pays over a direct payment link, which carries only the offer and its reply.
     pub fn offer_at_stall(&mut self, payer: usize, payee: usize, minor: u64) -> Hash {
         let request = self.request(payee, minor);
         let id = self.pay(payer, &request);
@@ -472,7 +474,7 @@ impl World {
         id
     }
 
-    /// Shows a device what the bank has decided of the first entry of an author, and no more.
+    /// Gives a device a checkpoint that decides only an author's first entry.
     pub fn decide(&mut self, device: usize, seed: u8, id: Hash, outcome: Outcome) {
         self.checkpoints += 1;
         let (number, named) = (self.checkpoints, [(0, id, outcome)]);
@@ -520,7 +522,7 @@ impl World {
         items.keys().filter(|key| key.within()[0] == 7).count()
     }
 
-    /// The ids of the entries that a gateway has told its bank of.
+    /// Returns the ids of the entries that a gateway has reported to its bank.
     pub fn told(&self, gateway: usize) -> BTreeSet<Hash> {
         let network = self.bank.id();
         let arrived = self.devices[gateway].events.iter().filter_map(|event| match event {
@@ -552,7 +554,7 @@ impl World {
     }
 }
 
-/// Payer and payee, linked and in sync.
+/// Creates a payer and a payee that are connected and in sync.
 pub fn pair(over: Over) -> (World, usize, usize) {
     let mut world = World::new();
     let (payer, payee) = (world.add(1, 10_000), world.add(2, 0));
@@ -565,7 +567,7 @@ pub fn pay(request: &PaymentRequest) -> Command {
     pay_with(request, None, false)
 }
 
-/// [`pay`] with an amount, or once more.
+/// Like [`pay`], with an explicit amount or the `again` flag.
 pub fn pay_with(request: &PaymentRequest, minor: Option<u64>, again: bool) -> Command {
     let (request, amount) = (request.clone(), minor.map(amount));
     Command::Pay(ask::Pay { request, amount, memo: None, category: 0, again })

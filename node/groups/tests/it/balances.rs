@@ -116,7 +116,7 @@ fn a_former_member_sees_and_settles_their_own_debt_only() {
     for remover in [0, 2] {
         let (mut all, mut board) = phones(["Asha", "Ravi", "Meena"]);
         let [a, _, m] = &ids(&all);
-        // Meena has not seen this bill when she goes.
+        // Meena leaves before she has received this bill.
         all[0].add(900);
         all[remover].ok(json!({ "edit": { "remove": m } }));
         sync(&mut all, &mut board);

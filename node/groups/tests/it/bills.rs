@@ -1,4 +1,4 @@
-//! Bills: how they are split, and what becomes of edits that meet late.
+//! Tests of bill splitting, edit validation and the merging of concurrent edits.
 
 use super::{add, change, entropy, friends, join, visit};
 use hundi_engine::board::InMemory;
@@ -24,7 +24,7 @@ fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
     assert_eq!(parts(&edit(Change::Split(Split::Shares))), [20_000, 20_000, 60_000]);
     assert_eq!(parts(&edit(Change::Weight(first, 0))), [0, 25_000, 75_000]);
 
-    // Rice for all who take part, and fish for Ravi. The rest is tax and tip.
+    // All participants share the rice, and Ravi pays for the fish. The rest is tax and tip.
     assert_eq!(parts(&edit(Change::Split(Split::Items))), [0, 50_000, 50_000]);
     edit(Change::Item("Rice".to_owned(), 20_000));
     let fish = edit(Change::Item("Fish".to_owned(), 60_000)).items[1].id.clone();
@@ -32,7 +32,7 @@ fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
     assert_eq!(parts(&edit(Change::Sum(0))), [0, 70_000, 10_000]);
     assert_eq!(parts(&edit(Change::RemoveItem(fish))), [0, 10_000, 10_000]);
 
-    // A newcomer changes no existing shares.
+    // A new member does not change the shares of existing bills.
     edit(Change::Ask);
     let open = add(&mut asha, "Taxi", 400);
     visit(&mut asha, &mut board);
@@ -90,7 +90,7 @@ fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() 
         change(&mut ravi, &id, Change::Item("Fish".to_owned(), 600));
         visit(&mut asha, &mut east);
         visit(&mut ravi, &mut west);
-        // Meena has edited nothing, and walks from one box to the other and back.
+        // Meena makes no edits, and carries updates between the two relays.
         visit(&mut meena, &mut east);
         visit(&mut meena, &mut west);
         visit(&mut meena, &mut east);
@@ -120,7 +120,7 @@ fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() 
 fn a_full_group_takes_nothing_more_until_a_bill_is_removed() {
     let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
     let id = add(&mut asha, "Notes", 100);
-    // Letters that nothing compresses.
+    // Random characters, which do not compress.
     let noise = |letters: usize| -> String {
         let bytes: Vec<u8> = (0..letters.div_ceil(16)).flat_map(|_| entropy()).collect();
         let letter =

@@ -1,4 +1,5 @@
-//! Groups as phones have them: through their public interface, and boards that keep what a gateway or a box keeps.
+//! Integration tests of bill-splitting groups, through the public API and in-memory relays
+//! (boards).
 #![allow(clippy::unwrap_used)]
 
 mod balances;
@@ -23,7 +24,8 @@ fn person(name: &str) -> Person {
     Person { name: name.to_owned(), device: format!("1-{name}") }
 }
 
-/// Talks to a board as a page does, and is stored and opened again. Returns how many parcels went either way.
+/// Syncs with a relay as the wallet page does, then saves and reloads the group. Returns the number
+/// of updates uploaded and downloaded.
 fn visit(group: &mut Group, board: &mut InMemory) -> usize {
     let (mut brings, mut parcels) = (false, 0);
     loop {
@@ -48,7 +50,7 @@ fn join(invitation: &Invitation, name: &str, board: &mut InMemory) -> Group {
     group
 }
 
-/// People who all know each other, and their board.
+/// Creates a fully synced group of the named members, and their relay.
 fn friends<const N: usize>(names: [&str; N]) -> ([Group; N], InMemory) {
     let mut board = InMemory::default();
     let mut all = vec![Group::begin("Friends", person(names[0]), &entropy()).unwrap()];
@@ -59,7 +61,7 @@ fn friends<const N: usize>(names: [&str; N]) -> ([Group; N], InMemory) {
     (all.try_into().unwrap(), board)
 }
 
-/// Returns the bill's id.
+/// Adds a bill and returns its id.
 fn add(group: &mut Group, title: &str, minor: u64) -> String {
     group
         .edit(Edit::Add { title: title.to_owned(), minor, at: 1_800_000_000 }, &entropy())

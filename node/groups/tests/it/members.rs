@@ -1,4 +1,4 @@
-//! Who reads a group, and whom it believes.
+//! Tests of group membership: joining, removal, and who can read or write the document.
 
 use super::{add, entropy, friends, join, person, visit};
 use hundi_engine::board::{Answer, Board, InMemory, PARCELS_MAX, Question};
@@ -32,7 +32,7 @@ fn who_is_taken_out_reads_nothing_new_writes_nothing_and_invites_nobody() {
         (titles(&again), again.view().trouble),
         (vec!["Mine".to_owned()], Some(Trouble::ShutOut))
     );
-    // Also when a board hands over what nobody has asked for.
+    // The removed member's update is ignored even if a relay delivers it unrequested.
     let parcel = meena.ask(Some(&entropy())).parcel;
     ravi.hear(&Answer { parcel, wants: false });
     visit(&mut ravi, &mut board);
@@ -70,7 +70,7 @@ fn who_was_away_learns_of_newcomers_whose_invitation_it_never_saw() {
     visit(&mut asha, &mut board);
     let mut new = join(&asha.invitation().unwrap(), "New", &mut board);
     add(&mut new, "Welcome", 100);
-    // A board that has nothing of the time before.
+    // Switch to an empty relay, which has none of the earlier updates.
     let mut board = InMemory::default();
     for _ in 0..3 {
         [&mut new, &mut away, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut board));
@@ -105,7 +105,7 @@ fn a_board_reads_nothing_keeps_little_and_takes_no_parcel_in_anothers_name() {
     forged.parcel.as_mut().unwrap().label.sender = earlier.has.sender;
     assert!(Question::decode(&codec::encode(&forged)).is_err());
 
-    // Whoever knows the group's id crowds its members out, until they come by.
+    // Anyone with the group's id can evict members' updates, but only until they sync again.
     for time in 1..=PARCELS_MAX as u64 {
         let stranger =
             Group::join(asha.invitation().unwrap(), person("Stranger"), &entropy()).unwrap();
@@ -143,7 +143,8 @@ fn who_has_lost_the_group_comes_back_as_one_member_unless_it_was_taken_out_meanw
     }
 }
 
-/// With `KEEP` naming a folder, a group of today is kept there: as one member has stored it, and the parcels of its board.
+/// If `KEEP` names a directory, the test also writes a new fixture there: one member's stored
+/// group, the relay's updates and an invitation.
 #[test]
 fn the_group_of_an_earlier_release_opens_and_goes_on() {
     if let Some(folder) = std::env::var_os("KEEP") {

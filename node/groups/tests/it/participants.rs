@@ -1,4 +1,4 @@
-//! Guests, late joiners, bill dates and money that came back.
+//! Tests of guests, late joiners, bill dates and refunds.
 
 use super::phone::{Phone, list, phones, sync};
 use super::{add, friends, join};

@@ -21,7 +21,7 @@ pub(crate) fn phones<const N: usize>(names: [&str; N]) -> ([Phone; N], InMemory)
     (groups.map(|it| Phone::open(&it.save())), board)
 }
 
-/// Lets every phone see every other phone's edits.
+/// Syncs all phones through the relay until each has every edit.
 pub(crate) fn sync(phones: &mut [Phone], board: &mut InMemory) {
     for _ in 0..2 {
         phones.iter_mut().for_each(|it| it.visit(board));

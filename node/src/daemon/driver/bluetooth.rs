@@ -14,14 +14,14 @@ use std::collections::HashSet;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// How long leaving the air may take: BlueZ lets two seconds pass before it disconnects somebody,
-/// and a daemon that hangs is not waited for.
+/// Timeout for Bluetooth shutdown. BlueZ waits two seconds before disconnecting a peer, but a hung
+/// Bluetooth daemon must not block the exit.
 const LEAVING_MAX: Duration = Duration::from_secs(8);
 
-/// The driver's state of Bluetooth.
+/// The driver's Bluetooth state.
 pub(super) struct BluetoothState {
     tasks: Tasks,
-    /// Links of sessions, between the two ends of one payment.
+    /// Direct payer-to-payee links, as opposed to mesh links.
     of_sessions: HashSet<LinkId>,
     shown: Option<AdvertisedSession>,
 }
@@ -39,14 +39,15 @@ impl BluetoothState {
 }
 
 impl Driver {
-    /// Puts the session of a payment request on the air, in place of the one that was.
+    /// Advertises a payment request's session, replacing the previous one.
     pub(super) fn show(&mut self, shown: AdvertisedSession) {
         let Some(air) = &mut self.air else { return };
         air.ask(BleCommand::Invite(Some(shown.invitation.clone())));
         air.shown = Some(shown);
     }
 
-    /// Looks for the payee of a payment, once that is durable; not if it is answered.
+    /// Starts a Bluetooth search for the payee once the payment is durable. Returns `false` if
+    /// Bluetooth is disabled or the payee has already responded.
     pub(super) fn pay_nearby(&mut self, session: Session, id: &Hash) -> bool {
         let offer = self.engine.offer_of(id, &self.overlay);
         let first = offer.filter(|_| self.air.is_some());
@@ -63,7 +64,7 @@ impl Driver {
         }
     }
 
-    /// Says what this node holds now, and takes a session off the air when its time is over.
+    /// Publishes the current sync summary, and stops advertising an expired session.
     pub(super) fn keep_air(&mut self) {
         let Some(air) = &mut self.air else { return };
         let now = SyncSummary {
@@ -79,7 +80,7 @@ impl Driver {
         }
     }
 
-    /// Seconds until a session may have to leave the air.
+    /// Returns the seconds until the advertised session expires, if there is one.
     pub(super) fn air_due_s(&self) -> Option<u64> {
         let shown = self.air.as_ref()?.shown.as_ref()?;
         Some(u64::from(shown.expires.saturating_sub(self.clock.now_s())) + 1)
@@ -126,7 +127,7 @@ impl Driver {
         }
     }
 
-    /// The transport has ended of itself, which it never does unless it breaks down.
+    /// Marks the adapter as failed after the transport has exited unexpectedly.
     pub(super) fn air_ended(&self) {
         let reason = "its driver has stopped: see the log, then start the daemon again".to_owned();
         let error = ble::AdapterError::Failed { reason };
@@ -134,10 +135,10 @@ impl Driver {
         self.adapter(Adapter::Off(error));
     }
 
-    /// Says goodbye on all links and takes everything off the air. BlueZ keeps some of what a program
-    /// leaves behind that ends in the middle.
+    /// Closes all Bluetooth links and stops advertising. BlueZ keeps stale state if a program exits
+    /// without doing so.
     pub(super) async fn leave_air(&mut self, air: Option<ble::Events>) {
-        // With the tasks goes the last who asks, and the transport is told to stop.
+        // Dropping the last command sender stops the transport.
         self.air = None;
         let Some(mut events) = air else { return };
         let leaving = async { while events.next().await.is_some() {} };
@@ -159,8 +160,8 @@ impl Driver {
         self.link_up(link, "bluetooth".to_owned(), info, kind).await;
     }
 
-    /// A payer that has said goodbye has its answer: if that closed the request, the session has
-    /// nobody to wait for any more.
+    /// Stops advertising if the payer disconnected cleanly, and so has the receipt, and the request
+    /// no longer awaits payment.
     fn session_ended(&mut self, link: LinkId, reason: CloseReason) {
         let Some(air) = &mut self.air else { return };
         let of_session = air.of_sessions.remove(&link);

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::thread::available_parallelism;
 use tokio::task::spawn_blocking;
 
-/// The fewest signatures for which another thread is worth waking.
+/// Minimum number of signatures that justifies an additional thread.
 const SIGNATURES_PER_THREAD_MIN: usize = 32;
 
 static CORES: LazyLock<usize> = LazyLock::new(|| available_parallelism().map_or(1, usize::from));

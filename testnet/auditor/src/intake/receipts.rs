@@ -1,32 +1,32 @@
-//! What payees told a bank of entries, and what follows: the section "Receipt" of the protocol, and who
-//! is not paid because it refused or knew.
+//! Tracks the payee receipts that reached a bank. A payee waives a payment by refusing it, or by
+//! accepting it while knowing that the payer is frozen. See "Receipt" in the specification.
 
 use crate::facts::BankFacts;
 use crate::known::DecodedFacts;
 use crate::records::{Author, Record, Statement};
 use std::collections::BTreeMap;
 
-/// One payee's word on one entry.
+/// A payee's verdict on one log entry, taken from a receipt.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Told {
     pub(crate) signer: Author,
-    /// 0 accepted, else refused.
+    /// 0 for acceptance, otherwise a refusal code.
     pub(crate) verdict: u8,
-    /// Whether it held a freeze of the payer as it said so.
+    /// Whether the payee held a freeze of the payer when it signed the receipt.
     pub(crate) knew: bool,
-    /// When it reached the bank.
+    /// Event step at which the receipt reached the bank.
     pub(crate) step: u64,
 }
 
-/// All receipts that reached a bank, by the entry they answer.
+/// All receipts that reached a bank, indexed by entry id.
 pub(crate) struct Receipts {
     told: BTreeMap<[u8; 32], Vec<Told>>,
     keys: BTreeMap<[u8; 32], Vec<[u8; 32]>>,
-    /// The lowest epoch of each author's freezes.
+    /// Epoch of each author's earliest freeze.
     freezes: BTreeMap<Author, u32>,
-    /// Authors of entries, as far as a copy verifies.
+    /// Author of each entry that reached the bank, by entry id.
     authors: BTreeMap<[u8; 32], Author>,
-    /// Since when the word of a key gives nothing up.
+    /// Event step after which each lost or stopped key can no longer waive payments.
     silenced: BTreeMap<Author, u64>,
 }
 
@@ -49,19 +49,19 @@ impl Receipts {
         Self { told: BTreeMap::new(), keys: BTreeMap::new(), freezes, authors, silenced }
     }
 
-    /// Whether a key had been reported lost, or stopped by the bank, before this step.
+    /// Returns whether the key was reported lost, or stopped by the bank, before `step`.
     pub(super) fn is_silenced(&self, author: &Author, step: u64) -> bool {
         self.silenced.get(author).is_some_and(|since| *since < step)
     }
 
     pub(super) fn note(&mut self, signer: Author, statement: &Statement, key: [u8; 32], step: u64) {
         if self.is_silenced(&signer, step) {
-            // It may open an entry, and says nothing else.
+            // A stopped key's receipt still discloses the content key, but its verdict is ignored.
             self.keys.entry(statement.entry).or_default().push(key);
             return;
         }
         let freeze = self.authors.get(&statement.entry).and_then(|it| self.freezes.get(it));
-        // Epoch 0 in a statement says that no digest is held in full.
+        // A `freezes_epoch` of 0 means that the payee holds no complete freeze list.
         let knew = statement.freezes_epoch > 0
             && freeze.is_some_and(|epoch| *epoch <= statement.freezes_epoch);
         let told = Told { signer, verdict: statement.verdict, knew, step };
@@ -69,23 +69,24 @@ impl Receipts {
         self.keys.entry(statement.entry).or_default().push(key);
     }
 
-    /// Content keys that receipts of an entry disclosed.
+    /// Returns the content keys that receipts have disclosed for an entry.
     pub(super) fn keys(&self, entry: &[u8; 32]) -> &[[u8; 32]] {
         self.keys.get(entry).map_or(&[], Vec::as_slice)
     }
 
-    /// What a payee told of an entry.
+    /// Returns a payee's verdicts on an entry.
     pub(crate) fn of(&self, entry: &[u8; 32], payee: Author) -> impl Iterator<Item = &Told> {
         self.told.get(entry).into_iter().flatten().filter(move |told| told.signer == payee)
     }
 
-    /// Entries of which this payee said that it accepts them.
+    /// Returns the ids of the entries that `payee` accepted.
     pub(crate) fn accepted_by(&self, payee: Author) -> impl Iterator<Item = &[u8; 32]> {
         let by = move |told: &Told| told.signer == payee && told.verdict == 0;
         self.told.iter().filter(move |(_, told)| told.iter().any(by)).map(|(entry, _)| entry)
     }
 
-    /// Every two receipts of one signer that say different things of one entry.
+    /// Returns the signer and entry id wherever one signer gave different verdicts on the same
+    /// entry.
     pub(crate) fn at_odds(&self) -> impl Iterator<Item = (Author, &[u8; 32])> {
         self.told.iter().flat_map(|(entry, told)| {
             let odd = told.iter().filter(|one| {
@@ -96,7 +97,7 @@ impl Receipts {
         })
     }
 
-    /// Why a payee, by what it has told so far, is not to be paid.
+    /// Returns the reason if the payee's receipts so far waive the payment.
     pub(crate) fn excludes(&self, entry: &[u8; 32], payee: Author) -> Option<&'static str> {
         if self.of(entry, payee).any(|told| told.verdict != 0) {
             return Some("the payee refused it with a signature");

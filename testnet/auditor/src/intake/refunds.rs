@@ -1,10 +1,10 @@
-//! When a refund is above, beside or without its original.
+//! Checks whether a refund exceeds or mismatches its original payment.
 
 use super::{Decision, Replay};
 use crate::sealing::Plaintext;
 
 impl Replay<'_, '_, '_> {
-    /// Why a refund is not to be paid; none if it may be.
+    /// Returns the reason why a refund must not be paid, or `None` if it may be.
     pub(super) fn refund_due(&self, decision: &Decision<'_>) -> Option<&'static str> {
         let Some(Plaintext::Refund { payee, original, sum, .. }) = &decision.plaintext else {
             return Some("its body says nothing");
@@ -14,7 +14,7 @@ impl Replay<'_, '_, '_> {
         }
         let header = &decision.entry.header;
         if payee.bank != header.author.bank && header.amount > 0 {
-            // Its original is in a log that another bank judges: here it is a payment.
+            // Another bank settles the original, so this bank treats the refund as a plain payment.
             return None;
         }
         if header.amount == 0
@@ -22,7 +22,7 @@ impl Replay<'_, '_, '_> {
         {
             return Some("a refund out of a balance by a key that was reported lost");
         }
-        // An original that has not come yet.
+        // If the original has not arrived yet, the refund cannot be ruled out.
         let first = self.intake.decisions.get(original)?;
         let header = &first.entry.header;
         if header.author != *payee || first.payee() != Some(decision.entry.header.author) {

@@ -1,35 +1,35 @@
-//! The records that banks sign. The version is read before, the signature behind.
+//! Decoders for the records that banks sign. The caller handles the version byte and the signature.
 
 use super::Author;
 use crate::hashes::checkpoint_tag;
 use crate::read::{Reader, Refused, rule};
 
-/// May sign grants and freezes.
+/// Certificate role bit: the key may sign grants and freezes.
 pub const ROLE_ISSUE: u8 = 1;
-/// May sign checkpoints and bulletins.
+/// Certificate role bit: the key may sign checkpoints and bulletins.
 pub const ROLE_SETTLE: u8 = 2;
 
-/// A bound on an earlier certificate.
+/// A limit on an earlier certificate, which revokes the records that it signed after a given epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Honour {
-    /// Its number.
+    /// Number of the earlier certificate.
     pub certificate: u16,
-    /// The last epoch honoured under it.
+    /// Last epoch for which the earlier certificate's records stay effective.
     pub epoch_last: u32,
 }
 
-/// A certificate.
+/// A record in which a bank's root key authorises an online signing key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
-    /// The bank.
+    /// Number of the issuing bank.
     pub bank: u16,
-    /// Its number.
+    /// Certificate number, which increases with each certificate of the bank.
     pub number: u16,
-    /// The online key.
+    /// The authorised Ed25519 public key.
     pub key: [u8; 32],
-    /// What the key may sign.
+    /// Bit set of [`ROLE_ISSUE`] and [`ROLE_SETTLE`].
     pub roles: u8,
-    /// Bounds on earlier certificates.
+    /// Epoch limits on earlier certificates.
     pub honours: Vec<Honour>,
 }
 
@@ -54,7 +54,7 @@ impl Certificate {
     }
 }
 
-/// Terms on payees and categories.
+/// A spending grant's restrictions on payees and payment categories.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Allowed payees; empty allows all.
@@ -63,9 +63,10 @@ pub struct Policy {
     pub categories: Vec<u8>,
 }
 
-/// A grant.
+/// A bank's authorisation for an author to spend offline up to a limit. Serial 0 only enrols the
+/// author.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The fields of the document's table, in its order.
+#[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Grant {
     pub author: Author,
     pub certificate: u16,
@@ -157,40 +158,40 @@ fn currency(reader: &mut Reader<'_>) -> Result<String, Refused> {
     }
 }
 
-/// The last entry decided with everything before it.
+/// The settled frontier: the last log entry that the bank has decided along with all earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Frontier {
-    /// Its sequence number.
+    /// The entry's sequence number.
     pub sequence: u32,
-    /// Its id.
+    /// The entry's id.
     pub hash: [u8; 32],
 }
 
-/// Where one live grant stands.
+/// A checkpoint's spending totals for one active grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Live {
-    /// Its serial.
+    /// The grant's serial.
     pub serial: u16,
-    /// `spent_total` at the frontier.
+    /// The grant's `spent_total` at the settled frontier.
     pub total: u64,
-    /// What has been settled under it.
+    /// Amount settled under the grant, including entries beyond the frontier.
     pub settled: u64,
 }
 
-/// The outcome of one entry.
+/// One log entry's outcome, as listed in a checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Name {
-    /// Its sequence number.
+    /// The entry's sequence number.
     pub sequence: u32,
-    /// Its tag.
+    /// Salted hash of the entry's id.
     pub tag: [u8; 16],
-    /// 0 settled, or another number of the document's table.
+    /// Outcome code: 0 settled, 1 contested, 2 returned, 16 to 22 rejected.
     pub outcome: u8,
 }
 
-/// A checkpoint.
+/// A bank's signed statement of an author's active grants and payment outcomes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The fields of the document's table, in its order.
+#[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Checkpoint {
     pub author: Author,
     pub certificate: u16,
@@ -204,7 +205,8 @@ pub struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// Whether its silence can be relied on: its salt ends in `full`.
+    /// Returns whether the checkpoint claims to list every decided payment that is still in its
+    /// claim period. Such a checkpoint's salt ends in `full`.
     pub fn is_complete(&self) -> bool {
         self.salt.ends_with(b"full")
     }
@@ -240,7 +242,7 @@ impl Checkpoint {
         Ok(record)
     }
 
-    /// The outcome named for the entry with that number and id.
+    /// Returns the outcome code that the checkpoint lists for an entry, if any.
     pub fn named(&self, sequence: u32, id: &[u8; 32]) -> Option<u8> {
         let tag = checkpoint_tag(&self.salt, id);
         let named = |name: &&Name| name.sequence == sequence && name.tag == tag;
@@ -248,16 +250,16 @@ impl Checkpoint {
     }
 }
 
-/// A freeze.
+/// A bank's order that payees refuse an author's payments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Freeze {
-    /// Who is frozen.
+    /// The frozen author.
     pub author: Author,
-    /// The certificate of the signing key.
+    /// Number of the certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch.
+    /// The bank's epoch at signing.
     pub epoch: u32,
-    /// 1 contradiction, 2 lost, 3 the bank's decision.
+    /// Reason code: 1 double spending, 2 lost or stolen key, 3 the bank's decision.
     pub reason: u8,
 }
 
@@ -272,9 +274,9 @@ impl Freeze {
     }
 }
 
-/// A bulletin.
+/// A bank's periodic signed statement of its time, freeze digest and journal head.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The fields of the document's table, in its order.
+#[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Bulletin {
     pub bank: u16,
     pub certificate: u16,

@@ -1,18 +1,18 @@
-//! Entries and proofs.
+//! Decoders for log entries and double-spend proofs.
 
 use super::Author;
 use crate::contradiction::contradict;
 use crate::hashes::{body_hash, hash};
 use crate::read::{Reader, Refused, rule};
 
-/// A header.
+/// The public, signed part of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The fields of the document's table, in its order.
+#[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Header {
     pub kind: u8,
     pub author: Author,
     pub sequence: u32,
-    /// All zero exactly at sequence 0.
+    /// Id of the preceding entry. All zero if and only if `sequence` is 0.
     pub previous: [u8; 32],
     pub time: u32,
     pub serial: u16,
@@ -21,7 +21,8 @@ pub struct Header {
     pub body_hash: [u8; 32],
 }
 
-/// Kinds that the document names.
+/// Entry kind of a payment. This and the following codes are from the specification's "Entry"
+/// section.
 pub(crate) const PAYMENT: u8 = 1;
 pub(crate) const REFUND: u8 = 2;
 const GRANT_REQUEST: u8 = 3;
@@ -29,17 +30,17 @@ pub(crate) const CLOSE: u8 = 4;
 const APPROVAL: u8 = 5;
 
 impl Header {
-    /// Whether it belongs to the log of documents.
+    /// Returns whether the entry belongs to the author's document log instead of its money log.
     pub fn is_document(&self) -> bool {
         self.kind >= 0x80
     }
 
-    /// Where its interval starts.
+    /// Returns the grant's spending total before this entry.
     pub fn start(&self) -> u64 {
         self.spent_total.saturating_sub(self.amount)
     }
 
-    /// What stands behind the author, up to the body hash.
+    /// Reads the header fields from `sequence` to `spent_total`. The caller sets `body_hash`.
     fn read(kind: u8, author: Author, reader: &mut Reader<'_>) -> Result<Self, Refused> {
         let header = Self {
             kind,
@@ -74,7 +75,7 @@ impl Header {
         }
     }
 
-    /// The 90 bytes of the head, from the fields.
+    /// Encodes the 90-byte head: every header field except `body_hash`.
     pub fn head(&self) -> Vec<u8> {
         let mut head = vec![1, self.kind];
         head.extend(self.author.to_bytes());
@@ -87,25 +88,25 @@ impl Header {
         head
     }
 
-    /// The id of the entry.
+    /// Computes the entry's id, which is the hash of its header.
     pub fn id(&self, network: &[u8; 32]) -> [u8; 32] {
         hash("hundi v1 entry header", network, &[&self.head(), &self.body_hash])
     }
 }
 
-/// An entry.
+/// An entry in an author's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its id.
+    /// The entry's id.
     pub id: [u8; 32],
-    /// Its header, the body hash computed.
+    /// The entry's header, with `body_hash` computed from `body`.
     pub header: Header,
-    /// Its body.
+    /// The body as transmitted, which is encrypted for payments, refunds and grant requests.
     pub body: Vec<u8>,
 }
 
 impl Entry {
-    /// Reads an entry and its signature.
+    /// Decodes a log entry and returns it with its signature.
     pub(super) fn read(network: &[u8; 32], bytes: &[u8]) -> Result<(Self, [u8; 64]), Refused> {
         let mut reader = Reader::versioned(bytes)?;
         let kind = reader.u8()?;
@@ -121,23 +122,23 @@ impl Entry {
     }
 }
 
-/// A header with its signature.
+/// An entry header with its id and signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedHeader {
-    /// Its id.
+    /// The entry's id.
     pub id: [u8; 32],
-    /// The header.
+    /// The header fields.
     pub header: Header,
     /// The author's signature over the id.
     pub signature: [u8; 64],
 }
 
-/// A proof.
+/// A double-spend proof: two signed headers of one author that contradict each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
-    /// Who contradicted itself.
+    /// The author that signed both headers.
     pub author: Author,
-    /// The two headers.
+    /// The contradicting headers, ordered by sequence number and id.
     pub headers: [SignedHeader; 2],
 }
 

@@ -1,39 +1,39 @@
-//! The network definition.
+//! Decoder for the network definition (genesis file).
 
 use crate::hashes::network_id;
 use crate::read::{Reader, Refused, rule};
 
-/// One bank of a network.
+/// A bank listed in the network definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bank {
-    /// Its number.
+    /// The bank's number, unique within the network.
     pub number: u16,
-    /// Its root key.
+    /// The Ed25519 root key that signs the bank's certificates.
     pub root: [u8; 32],
-    /// Its name.
+    /// The bank's display name.
     pub name: String,
 }
 
-/// A network.
+/// A decoded network definition: the participating banks and the time parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Network {
-    /// Its id.
+    /// The network id: the hash of the encoded definition.
     pub id: [u8; 32],
-    /// Its name.
+    /// The network's display name.
     pub name: String,
-    /// When bank time starts.
+    /// Start of bank time, in Unix seconds.
     pub start: u32,
-    /// Seconds by which an epoch may advance bank time.
+    /// Maximum advance of bank time per epoch, in seconds.
     pub epoch_seconds: u32,
-    /// Its banks.
+    /// The network's banks, in ascending order of number.
     pub banks: Vec<Bank>,
 }
 
 impl Network {
-    /// Reads a genesis file.
+    /// Decodes a network definition (genesis file).
     ///
     /// # Errors
-    /// Why the bytes are not one.
+    /// Returns [`Refused`] if the bytes are not a well-formed definition.
     pub fn read(bytes: &[u8]) -> Result<Self, Refused> {
         let mut reader = Reader::versioned(bytes)?;
         let network = Self {
@@ -53,7 +53,7 @@ impl Network {
         Ok(network)
     }
 
-    /// The bank of that number.
+    /// Looks up a bank by number.
     pub fn bank(&self, number: u16) -> Option<&Bank> {
         self.banks.iter().find(|bank| bank.number == number)
     }

@@ -1,11 +1,11 @@
-//! Receipts and the statements in them.
+//! Decoders for payee receipts and the statements encrypted in them.
 
 use super::Author;
 use crate::read::{Reader, Refused};
 
-/// A receipt.
+/// A payee's signed, encrypted acceptance or refusal of a payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The fields of the document's table, in its order.
+#[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Receipt {
     pub signer: Author,
     pub signer_sealing: [u8; 32],
@@ -28,24 +28,24 @@ impl Receipt {
     }
 }
 
-/// What a receipt says.
+/// The decrypted content of a receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Statement {
-    /// The id of the entry.
+    /// Id of the log entry that the receipt answers.
     pub entry: [u8; 32],
-    /// 0 accepted, or a refusal of the document's table.
+    /// 0 for acceptance, or a refusal code from 1 to 7.
     pub verdict: u8,
-    /// The epoch whose freezes the payee holds.
+    /// Latest epoch for which the payee holds all freezes of the payer's bank, or 0 for none.
     pub freezes_epoch: u32,
-    /// The checkpoint it checked against.
+    /// Number of the checkpoint that the payee checked the payment against, or 0 for none.
     pub checkpoint: u32,
 }
 
 impl Statement {
-    /// Reads the 41 bytes of a statement.
+    /// Decodes a 41-byte receipt statement.
     ///
     /// # Errors
-    /// Why the bytes are not one.
+    /// Returns [`Refused`] if the bytes are not a well-formed statement.
     pub fn read(bytes: &[u8]) -> Result<Self, Refused> {
         let mut reader = Reader::plain(bytes);
         let statement = Self {

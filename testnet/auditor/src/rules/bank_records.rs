@@ -1,5 +1,5 @@
-//! What an honest bank signs, by the sections "Who may sign", "What is held" and "Checkpoint" of the
-//! protocol.
+//! Checks the records that an honest bank signs, following the specification's "Who may sign",
+//! "What is held" and "Checkpoint" sections.
 
 use super::broken;
 use super::exactly_once::{REJECTED, SETTLED};
@@ -9,8 +9,8 @@ use crate::records::{Author, CLOSE, Checkpoint, Item, Live, Record};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
-/// Everything that a bank signs verifies, what has one identity and version has one content, and
-/// checkpoints say what the books say.
+/// Checks that a bank's records verify, that no two share an identity and version, and that its
+/// latest checkpoints match its journal.
 pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = two_contents(known, bank);
     for number in &bank.facts.signed {
@@ -30,7 +30,7 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// Identity and version of a bank's record: kind, subject, certificate, number.
+/// Returns a bank record's identity and version: its tag, its author if any, and up to two numbers.
 fn version(record: &Record) -> Option<(u8, Option<Author>, u16, u32)> {
     match record {
         Record::Certificate(one) => Some((1, None, one.number, 0)),
@@ -56,7 +56,7 @@ fn two_contents(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// The newest checkpoint of each author.
+/// Returns the newest checkpoint of each author, with its id.
 fn newest<'a>(
     known: &'a DecodedFacts<'_>,
     signed: &[ItemNumber],
@@ -75,7 +75,7 @@ fn newest<'a>(
     newest
 }
 
-/// What was paid for the entries of each grant.
+/// Returns the total paid for the entries of each grant, by author and serial.
 fn paid_under(bank: &Bank<'_>) -> BTreeMap<(Author, u16), i128> {
     let mut under = BTreeMap::new();
     for (id, paid) in &bank.books.paid {
@@ -87,7 +87,7 @@ fn paid_under(bank: &Bank<'_>) -> BTreeMap<(Author, u16), i128> {
     under
 }
 
-/// What a checkpoint states as settled is at most what was paid.
+/// Checks that a checkpoint reports no more as settled under a grant than the journal paid.
 fn settled_as_booked(
     paid: &BTreeMap<(Author, u16), i128>,
     id: &[u8; 32],
@@ -106,7 +106,7 @@ fn settled_as_booked(
     wrong.collect()
 }
 
-/// What a checkpoint names as settled was paid, and what it names as rejected was not.
+/// Checks that entries listed as settled in a checkpoint were paid, and rejected ones were not.
 fn names_as_booked(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> Vec<Broken> {
     let mut found = Vec::new();
     for (entry, decision) in &bank.intake.decisions {
@@ -126,7 +126,8 @@ fn names_as_booked(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> V
     found
 }
 
-/// A complete checkpoint states every grant as used up that the frontier's entry has ended.
+/// Checks that a complete checkpoint reports every grant that ended at or before its settled
+/// frontier as fully spent.
 fn ended_is_used_up(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> Vec<Broken> {
     let last = checkpoint.frontier.and_then(|frontier| bank.intake.decisions.get(&frontier.hash));
     let Some(last) = last.map(|it| &it.entry.header).filter(|_| checkpoint.is_complete()) else {
@@ -145,8 +146,8 @@ fn ended_is_used_up(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> 
     wrong.map(tell).collect()
 }
 
-/// What is hash-linked to the frontier is settled unless named otherwise, while its grant is live; and a
-/// complete checkpoint names all of it that was promised.
+/// Walks the log back from a checkpoint's settled frontier. Under an active grant, every unlisted
+/// payment must have been paid, and a complete checkpoint must list them all.
 fn decided_is_paid(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> Vec<Broken> {
     let (mut found, mut at) = (Vec::new(), checkpoint.frontier.map(|frontier| frontier.hash));
     while let Some(decision) = at.and_then(|at| bank.intake.decisions.get(&at)) {

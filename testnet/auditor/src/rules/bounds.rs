@@ -1,4 +1,5 @@
-//! I8, by the sections "What is held", "Order of items" and "Limits" of the protocol.
+//! Checks invariant I8 (bounded resource use), following the specification's "What is held" and
+//! "Order of items" sections.
 
 use super::broken;
 use crate::facts::{Counters, NodeFacts};
@@ -6,17 +7,18 @@ use crate::known::DecodedFacts;
 use crate::rules::convergence::Joined;
 use crate::run::{Broken, Invariant};
 
-/// Receipts held of one signer.
+/// Maximum number of receipts stored per signer.
 const RECEIPTS_MAX: u64 = 256;
-/// Signatures verified in one session: of one author, of what its records admit.
+/// Maximum signature checks per sync session for one author's admissible entries.
 const VERIFIED_ADMITTED_MAX: u64 = 128;
-/// Of one author, of what they do not admit or what contradicts.
+/// Maximum signature checks per sync session for one author's inadmissible or contradicting
+/// entries.
 const VERIFIED_REFUSED_MAX: u64 = 3;
-/// Of all authors that no grant certifies.
+/// Maximum signature checks per sync session for all authors without a valid grant.
 const VERIFIED_UNCERTIFIED_MAX: u64 = 64;
 
-/// I8: a core has no more entries than the windows of its records admit, and what is cached or verified
-/// stays within the limits.
+/// Checks that each honest node stores no more entries than its carry windows admit, and stays
+/// within the cache and verification limits.
 pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let (mut found, mut joined) = (Vec::new(), Joined::default());
     for node in known.facts.moments.iter().flat_map(|moment| &moment.nodes) {
@@ -24,7 +26,7 @@ pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
             continue;
         }
         let Some(counters) = &node.counters else { continue };
-        // The join admits no more than one window of each class of an author.
+        // The recomputed core set holds at most one carry window per author and entry class.
         let admitted = joined.of(known, node).map(|core| core.entries);
         found.extend(
             admitted

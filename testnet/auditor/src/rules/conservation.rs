@@ -1,4 +1,4 @@
-//! I4: the double-entry books. Balances are those added up here from the postings.
+//! Checks invariant I4 (conservation of money) against balances recomputed from the journal.
 
 use super::broken;
 use crate::books::Books;
@@ -6,8 +6,8 @@ use crate::facts::{Account, Transaction};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// I4: every transaction sums to zero in every currency; a grant's reserve is in the grant's currency;
-/// nobody is overdrawn; and the balances that the bank states are those of its postings.
+/// Checks that every transaction sums to zero per currency, reserves use their grant's currency, no
+/// account is overdrawn, and the bank's reported balances match its postings.
 pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = Vec::new();
     let mut books = Books::default();
@@ -51,7 +51,7 @@ fn currencies(bank: &Bank<'_>, transaction: &Transaction) -> Option<Broken> {
     Some(broken(Invariant::Conservation, what, transaction.entry.as_slice()))
 }
 
-/// Accounts that hold somebody's money, which nobody can take twice.
+/// Returns whether an account holds funds and so must never have a negative balance.
 fn never_overdrawn(account: &Account) -> bool {
     matches!(
         account,

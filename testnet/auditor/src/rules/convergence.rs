@@ -1,4 +1,5 @@
-//! I1, by the sections "What is held" and "Digests" of the protocol.
+//! Checks invariant I1 (replica convergence), following the specification's "What is held" and
+//! "Digests" sections.
 
 use super::broken;
 use crate::core::{Core, join};
@@ -9,7 +10,7 @@ use crate::sync::{Range, position};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Joins by what was joined: in a quiet network most nodes hold the same.
+/// A cache of computed core sets, keyed by item list. In a converged network most nodes share one.
 #[derive(Default)]
 pub(super) struct Joined(BTreeMap<Vec<ItemNumber>, Rc<Core>>);
 
@@ -40,13 +41,14 @@ pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
     found
 }
 
-/// I1, first half: the digest that a node states is that of the items in its core.
+/// Checks that the digest that a node reports matches the one recomputed from its items.
 fn digest_follows(
     known: &DecodedFacts<'_>,
     joined: &mut Joined,
     node: &NodeFacts,
 ) -> Option<Broken> {
-    // What the digest of a scope leaves out the documents do not say.
+    // The specification does not define the digest of a node that replicates only a range of
+    // authors.
     let stated = node.digest.filter(|_| node.scope.is_none())?;
     let core = joined.of(known, node)?;
     (core.digest != stated).then(|| {
@@ -55,8 +57,8 @@ fn digest_follows(
     })
 }
 
-/// I1, second half: in a quiet network the honest nodes of a component hold the same core, as far as their
-/// scopes have authors in common. Each is compared with the first whose scope is the widest.
+/// Checks that connected honest nodes in an idle network hold the same core set wherever their
+/// author ranges overlap. Each node is compared with the first one that has the widest range.
 fn components_agree(known: &DecodedFacts<'_>, joined: &mut Joined, moment: &Moment) -> Vec<Broken> {
     let mut components: BTreeMap<u32, Vec<&NodeFacts>> = BTreeMap::new();
     for node in moment.nodes.iter().filter(|node| node.honest) {

@@ -1,4 +1,5 @@
-//! I6, by the sections "Contradictions" and "What is held" of the protocol.
+//! Checks invariant I6 (double spending is proven and the key frozen), following the
+//! specification's "Contradictions" and "What is held" sections.
 
 use super::broken;
 use super::convergence::Joined;
@@ -12,9 +13,12 @@ use crate::sync::position;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-/// I6: once a network is quiet and two headers that contradict each other and travel, or a proof of them, are
-/// held by honest nodes of one component, all of these hold a proof, if the author is certified there.
-/// Outside its scope, a node needs a proof only while it is a live alert, which the simulator checks.
+/// Checks that double-spend proofs spread. If connected honest nodes in an idle network hold a
+/// proof or two contradicting relayable headers, each of them must hold a proof, provided that the
+/// author has a valid grant.
+///
+/// Nodes whose author range excludes the double spender are skipped. They need the proof only until
+/// its spending grant expires, which the simulator checks.
 pub(crate) fn spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let (mut found, mut joined) = (Vec::new(), Joined::default());
     for moment in known.facts.moments.iter().filter(|moment| moment.quiet) {
@@ -43,7 +47,7 @@ pub(crate) fn spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
 }
 
 fn honest(moment: &Moment) -> impl Iterator<Item = &NodeFacts> {
-    // Of whom nothing was written down, nothing can be said.
+    // Skip nodes whose items were not recorded.
     moment.nodes.iter().filter(|node| node.honest && node.core.is_some())
 }
 
@@ -58,10 +62,12 @@ fn holds_proof(known: &DecodedFacts<'_>, node: &NodeFacts, author: Author) -> bo
     })
 }
 
-/// Authors that contradict themselves by what these nodes hold together, with the ids of two headers.
+/// Returns each author that has contradicting headers across `nodes`, with the ids of one such
+/// pair.
 ///
-/// One of the two at least travels still, or both are in a proof. Two that are decided concern the bank alone,
-/// unless it was restored from a copy that lacks one of them: then nobody is left who learns of both.
+/// A pair counts if it is in a proof or at least one header is undecided. Two decided headers
+/// concern only the bank: relays no longer carry them, even if the bank has lost one in a backup
+/// restore.
 fn contradictions(
     known: &DecodedFacts<'_>,
     nodes: &[&NodeFacts],
@@ -92,15 +98,16 @@ fn contradictions(
     found.collect()
 }
 
-/// Headers of one author.
+/// One author's entry headers across a group of nodes.
 #[derive(Default)]
 struct Log {
     all: Vec<SignedHeader>,
-    /// Those that are not decided, and those in a proof.
+    /// Headers that are undecided or part of a double-spend proof.
     open: Vec<SignedHeader>,
 }
 
-/// I6, the bank's part: who contradicts itself before its home bank is frozen by it.
+/// Checks that a bank eventually freezes each of its authors for which it holds contradicting
+/// headers.
 pub(crate) fn frozen(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     if !known.facts.liveness {
         return Vec::new();

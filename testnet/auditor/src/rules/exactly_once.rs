@@ -1,4 +1,5 @@
-//! I5, by the sections "Entry" (ids cover what is signed, not signatures) and "Checkpoint" (outcomes).
+//! Checks invariant I5 (each entry settles at most once), following the specification's "Entry" and
+//! "Checkpoint" sections. Entry ids exclude signatures, so a re-signed copy is the same entry.
 
 use super::broken;
 use crate::facts::Answer;
@@ -6,14 +7,14 @@ use crate::known::DecodedFacts;
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
-/// The outcomes of the document's table that have a say here.
+/// Outcome code of a settled entry.
 pub(super) const SETTLED: u8 = 0;
 pub(super) const RETURNED: u8 = 2;
-/// This one and those above reject.
+/// Lowest outcome code of a rejection. All higher codes are also rejections.
 pub(super) const REJECTED: u8 = 16;
 
-/// I5: an entry is paid at most what it promises, from a complete copy that verified; it has one final
-/// answer for ever; and the answer is what the books say.
+/// Checks that an entry is paid only after a valid copy has arrived, and never above its amount.
+/// Its final outcome must not change, and must match the journal.
 pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = Vec::new();
     for id in bank.books.paid.keys() {
@@ -42,8 +43,8 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// A final answer is repeated for ever; only the payee's own word turns settled into returned, or that nobody
-/// knows the payee.
+/// Checks that an entry's final outcome never changes. The one exception is from settled to
+/// returned, if the payee waived the payment or never enrolled.
 fn one_answer(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
     let changed = answers.iter().zip(answers.iter().skip(1)).find(|(one, next)| {
         let returned = one.outcome == Some(SETTLED) && next.outcome == Some(RETURNED);
@@ -54,13 +55,14 @@ fn one_answer(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Bro
     Some(broken(Invariant::ExactlyOnce, what, &[*id]))
 }
 
-/// Whether the payee of an entry has refused it with a signature, or accepted it knowing of the freeze.
+/// Returns whether the payee signed a refusal of the entry, or accepted it knowing of the payer's
+/// freeze.
 fn given_up(bank: &Bank<'_>, id: &[u8; 32]) -> bool {
     let payee = bank.intake.decisions.get(id).and_then(crate::intake::Decision::payee);
     payee.is_some_and(|payee| bank.intake.receipts.excludes(id, payee).is_some())
 }
 
-/// Whether the bank has ever known the payee of an entry.
+/// Returns `false` only if the entry pays an author of this bank that never enrolled.
 fn is_enrolled(bank: &Bank<'_>, id: &[u8; 32]) -> bool {
     let payee = bank.intake.decisions.get(id).and_then(crate::intake::Decision::payee);
     payee.is_none_or(|payee| {
@@ -69,7 +71,7 @@ fn is_enrolled(bank: &Bank<'_>, id: &[u8; 32]) -> bool {
     })
 }
 
-/// What is settled was paid, and what is rejected was not.
+/// Checks that an entry reported as settled was paid that amount, and a rejected one nothing.
 fn as_booked(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
     let (last, paid) = (answers.last()?, bank.books.paid(id));
     let decision = bank.intake.decisions.get(id);
@@ -90,7 +92,7 @@ fn as_booked(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Brok
     })
 }
 
-/// Who asks about what was paid gets an answer.
+/// Checks that the bank reported an outcome for every entry that it paid.
 fn unanswered(bank: &Bank<'_>) -> Vec<Broken> {
     let answered: std::collections::BTreeSet<_> =
         bank.facts.answers.iter().map(|answer| answer.entry).collect();

@@ -1,4 +1,5 @@
-//! I7, by the sections "Contradictions" and "Receipt" of the protocol.
+//! Checks invariant I7 (an honest author never appears to double-spend), following the
+//! specification's "Contradictions" and "Receipt" sections.
 
 use super::broken;
 use crate::contradiction;
@@ -8,9 +9,8 @@ use crate::records::{Record, SignedHeader};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// I7: nobody honest is ever seen to contradict itself, whatever proofs and entries there are; nothing
-/// carries its signature that it did not sign; nothing left before it was durable; and a stopped key signs
-/// nothing more.
+/// Checks that honest authors have no contradicting or forged headers, persist items before sending
+/// them, and sign nothing after their key is stopped.
 pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let mut found = contradictions(known);
     found.extend(not_durable(known));
@@ -18,7 +18,7 @@ pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
     found
 }
 
-/// Items that were signed, and lost in a crash before they were durable or had left: nobody ever sees them.
+/// Returns the signed items that a crash destroyed before they were persisted or sent.
 fn lost(known: &DecodedFacts<'_>) -> BTreeSet<ItemNumber> {
     let facts = known.facts;
     let left: BTreeSet<ItemNumber> = facts.departures.iter().map(|one| one.item).collect();
@@ -90,7 +90,7 @@ fn signed_after_stop(known: &DecodedFacts<'_>) -> Vec<Broken> {
     found
 }
 
-/// I7, for payees: by the receipts that reached a bank, nobody honest signs two verdicts on one entry.
+/// Checks that no honest payee's receipts at the bank give different verdicts on the same entry.
 pub(crate) fn two_verdicts(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let at_odds = bank.intake.receipts.at_odds();
     let honest = at_odds.filter(|(signer, _)| known.facts.honest.contains(signer));

@@ -1,8 +1,9 @@
-//! The loss rule as banks publish it, step 3: what is left after the end of claims, and the guarantee.
+//! Checks step 3 of the loss rule: after the claim deadline, a double spender's waiting payees are
+//! paid from the remaining reserves and the bank's guarantee.
 //!
-//! The order of payments is keyed with randomness in a way that the documents do not fix, so what is
-//! judged is what holds in any order: who may be paid and when, how much, and that nobody is passed over
-//! who would still fit in the end.
+//! The specification does not define how the random payout order is derived. The checks therefore
+//! cover what holds in any order: who may be paid, when and how much, and that no payment that
+//! still fits is skipped.
 
 use super::broken;
 use super::solvency::{authors_of, guarantee_paid};
@@ -15,7 +16,7 @@ use crate::records::{Author, Grant, SignedHeader};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
-/// Step 3 of the loss rule.
+/// Checks a bank's provisional and guarantee payments against step 3 of the loss rule.
 pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = pool_exceeded(bank);
     let mut payees: BTreeMap<((Author, u16), Author), i128> = BTreeMap::new();
@@ -46,14 +47,14 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// The guarantee that all grants of the customer of an author share.
+/// Returns the guarantee shared by all grants of the author's customer: the largest among them.
 fn shared(bank: &Bank<'_>, author: Author) -> u64 {
     let group = authors_of(bank, author);
     let grants = bank.intake.grants.values().filter(|grant| group.contains(&grant.author));
     grants.map(|grant| grant.guarantee).max().unwrap_or(0)
 }
 
-/// Why a payment of this step should not have been made.
+/// Returns the reason why a provisional or guarantee payment was not allowed, if there is one.
 fn undue(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
@@ -84,8 +85,8 @@ fn undue(
     }
 }
 
-/// Whether the payee said that it accepts this payment and another that contradicts it, both before a step
-/// if one is given.
+/// Returns whether the payee accepted both this payment and one that contradicts it. If `before` is
+/// given, only receipts that arrived before that step count.
 fn accepted_both(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
@@ -96,7 +97,7 @@ fn accepted_both(
     let header = |id: &[u8; 32]| {
         let entry = known.entry(id)?;
         let header = entry.header.clone();
-        // Signatures are no matter here: both are known to hold.
+        // The contradiction check ignores signatures, and both entries are already verified.
         Some(SignedHeader { id: entry.id, header, signature: [0; 64] })
     };
     let Some(this) = header(&decision.entry.id) else { return false };
@@ -113,7 +114,8 @@ fn accepted_both(
             .any(|id| header(id).is_some_and(|other| contradict(&this, &other)))
 }
 
-/// What is paid beyond reserves and not yet recovered or written off never exceeds the pool.
+/// Checks that outstanding guarantee payments (neither recovered nor written off) never exceed the
+/// guarantee pool.
 fn pool_exceeded(bank: &Bank<'_>) -> Vec<Broken> {
     let (mut books, mut found) = (Books::default(), Vec::new());
     let mut open: BTreeMap<[u8; 3], i128> = BTreeMap::new();
@@ -136,7 +138,8 @@ fn pool_exceeded(bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// Who would still fit after all that was paid, and was not.
+/// Reports eligible waiting payments that were left unpaid although the remaining reserves or
+/// guarantee would cover them.
 fn passed_over(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec<Broken> {
     let drawn = bank.facts.draws.iter().any(|draw| draw.author == author);
     let since = bank.intake.contradicted.get(&author).map_or(0, |found| found.step);
@@ -144,7 +147,7 @@ fn passed_over(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec
     if !drawn || kept.iter().any(|grant| bank.facts.clock_s <= grant.claim_until) {
         return Vec::new();
     }
-    // All reserves together, as they were left.
+    // Sum the remaining reserves of all the author's locked grants.
     let left = kept.iter().map(|grant| {
         let settled = bank.books.grants.get(&(author, grant.serial)).map_or(0, |it| it.settled);
         let released = bank.books.released(author, grant.serial, since);
@@ -173,7 +176,8 @@ fn passed_over(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec
     found.collect()
 }
 
-/// What a payee may still get beyond the reserve.
+/// Returns how much `payee` can still get from the guarantee, given the per-customer, per-payee and
+/// pool limits.
 fn beyond(bank: &Bank<'_>, grant: &Grant, payee: Author) -> i128 {
     let group = authors_of(bank, grant.author);
     let shared = i128::from(shared(bank, grant.author).min(grant.guarantee));

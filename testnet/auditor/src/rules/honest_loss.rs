@@ -1,5 +1,5 @@
-//! I2, by "What an honest payee's verdict accepts, the bank settles", and by the sections "Grant"
-//! (`claim_until`) and "Checkpoint" (outcomes) of the protocol.
+//! Checks invariant I2 (no honest loss): the bank settles every timely payment that an honest payee
+//! accepts from an honest payer. See the specification's "Grant" and "Checkpoint" sections.
 
 use super::broken;
 use crate::intake::{Decision, Due};
@@ -8,8 +8,8 @@ use crate::run::{Bank, Broken, Invariant};
 use crate::sealing::Plaintext;
 use std::collections::BTreeSet;
 
-/// I2: a payment by an author that does not contradict itself, which reached the bank in time, is settled;
-/// all the more if an honest payee has accepted it from an honest payer.
+/// Checks that payments that reach the bank in time are settled unless their author double-spent.
+/// This covers valid payments, and any that an honest payee accepted from an honest payer.
 pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let honest = &known.facts.honest;
     let accepted: BTreeSet<[u8; 32]> = known
@@ -46,7 +46,8 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// How the payee of a payment that is due has not got it; none if it has, or still may get it.
+/// Describes how an owed payment went unpaid. Returns `None` if it was paid or waived, or may still
+/// be paid.
 pub(super) fn lost(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
@@ -66,8 +67,8 @@ pub(super) fn lost(
     known.facts.liveness.then(|| "was never paid".to_owned())
 }
 
-/// Whether the payee itself does not want or may not have the money: it refused, it knew of a freeze, or it
-/// returns the payment.
+/// Returns whether the payee refused the payment, knew of the payer's freeze, or signed a refund
+/// for it.
 fn given_up(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let Some(payee) = decision.payee() else { return false };
     let mut told = bank.intake.receipts.of(&decision.entry.id, payee);
@@ -78,7 +79,7 @@ fn given_up(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
         })
 }
 
-/// An honest payee shows the amount that the header states.
+/// Checks that honest payees displayed the amount in the signed header.
 fn wrong_amounts(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let shown = known.facts.acceptances.iter();
     let shown = shown.filter(|one| known.facts.honest.contains(&one.payee));

@@ -1,5 +1,6 @@
-//! The loss rule as banks publish it, steps 1, 2 and 4, and the reasons of the section "Checkpoint": what
-//! each bank decided of each entry beside what it should have decided.
+//! Compares each bank's decisions with those required by steps 1, 2 and 4 of the loss rule, which
+//! orders a double spender's payees. Also checks the rejection codes in the specification's
+//! "Checkpoint" section.
 
 use super::broken;
 use super::exactly_once::REJECTED;
@@ -11,11 +12,14 @@ use crate::known::DecodedFacts;
 use crate::records::{Author, PAYMENT, REFUND};
 use crate::run::{Bank, Broken, Invariant};
 
-/// "Does not open" is no verdict before this long after claim-until.
+/// Time after `claim_until` before a bank may reject an entry that it cannot decrypt, in seconds.
 const OPENING_S: u32 = 7 * 24 * 3600;
 
-/// Nobody is paid who is not to be, and nobody in another's place; below a contradiction everybody is paid, and at it who came first and
-/// fits; payments are whole; and whoever is rejected is so for a reason that is there.
+/// Checks that a bank:
+///
+/// - pays only payable entries, in full and to the right payee;
+/// - pays a double spender's undisputed entries, and disputed ones in arrival order while they fit;
+/// - rejects entries only for reasons that apply.
 pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = misdirected(bank);
     for id in &bank.intake.order {
@@ -33,7 +37,7 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// What leaves a reserve for an entry, or is paid beyond it, goes to the entry's payee.
+/// Checks that money paid for an entry from a reserve or the guarantee reaches that entry's payee.
 fn misdirected(bank: &Bank<'_>) -> Vec<Broken> {
     let found = bank.facts.transactions.iter().filter_map(|transaction| {
         let id = transaction.entry?;
@@ -51,7 +55,8 @@ fn misdirected(bank: &Bank<'_>) -> Vec<Broken> {
     found.collect()
 }
 
-/// What a payee owes less by a transaction: a refund of what it had paid with money lent to it.
+/// Returns how much of the payee's loan a transaction repays, as when a purchase on credit is
+/// refunded.
 fn repaid(bank: &Bank<'_>, transaction: &Transaction, payee: Author) -> i128 {
     let holder = bank.facts.holders.iter().find(|holder| holder.author == payee);
     let loan = holder.map(|holder| Account::CustomerLoan(holder.customer));
@@ -59,8 +64,8 @@ fn repaid(bank: &Bank<'_>, transaction: &Transaction, payee: Author) -> i128 {
     repaid.map(|posting| i128::from(posting.amount)).sum()
 }
 
-/// Whether a payee is paid on this account. Whom the bank does not know yet it pays into suspense,
-/// whom another bank knows over that bank.
+/// Returns whether crediting `account` pays `payee`. A payee that has not enrolled is paid into the
+/// suspense account, and another bank's payee through that bank's account.
 fn belongs(bank: &Bank<'_>, account: &Account, payee: Author) -> bool {
     let holder = bank.facts.holders.iter().find(|holder| holder.author == payee);
     let customer = holder.map(|holder| holder.customer);
@@ -88,7 +93,8 @@ fn wrongly_paid(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<Broken> {
     Some(broken(Invariant::LossRule, what, &[decision.entry.id]))
 }
 
-/// Under a contradiction; else this is I2.
+/// Reports a double spender's payment that was owed but not paid outright. Invariant I2 covers
+/// other authors.
 fn wrongly_passed_over(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
@@ -107,7 +113,8 @@ fn wrongly_passed_over(
     Some(broken(Invariant::LossRule, what, &[decision.entry.id]))
 }
 
-/// Why a final rejection is for no reason; none if there is one, or the outcome gives none.
+/// Describes a final rejection whose stated reason does not apply. Returns `None` for any other
+/// answer.
 fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Option<String> {
     let outcome = answer.outcome.filter(|outcome| *outcome >= REJECTED)?;
     let (grant, id) = (decision.grant?, &decision.entry.id);
@@ -116,7 +123,8 @@ fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Optio
         payee.is_some_and(|payee| bank.intake.receipts.of(id, payee).any(is))
     };
     let founded = match outcome {
-        // For a bearer grant the first wins, and the others need not wait.
+        // A bearer grant pays only the first claim, so its other claims may be rejected
+        // immediately.
         16 if grant.flags == 0 && decision.due == Due::Contested => {
             answer.clock_s >= grant.claim_until
         }

@@ -1,13 +1,16 @@
-//! When a reserve returns to where it came from: the section "Grant" of the protocol, and what the loss
-//! rule and the kind *close* say of it.
+//! Checks when a bank may release a grant's reserve, following the specification's "Grant" section,
+//! the loss rule and the `close` entry kind.
 
 use super::broken;
 use crate::books::Release;
 use crate::run::{Bank, Broken, Invariant};
 
-/// Before claim-until a reserve is released by its author only, who closes it or goes on under a later grant, down
-/// to what was promised, and never under a contradiction or a bearer grant. From a contradiction on nothing returns before claims are over
-/// under all grants of its author.
+/// Checks that no reserve is released too early.
+///
+/// Before `claim_until`, the author must have closed the grant or used a later one, and the
+/// remainder must cover its unsettled payments. Bearer and double-spent grants are never released
+/// early. After a double spend, reserves stay locked until all of the author's claim periods have
+/// ended.
 pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
     let early = bank.books.releases.iter().filter_map(|release| {
         let why = too_early(bank, release)?;
@@ -39,7 +42,7 @@ fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {
         return Some("before the end of claims of a bearer grant");
     }
     let close = bank.intake.closes.get(&key);
-    // A later grant ends this one, even if the close is still on its way.
+    // Spending under a later grant also ends this one, even if its close entry has not arrived.
     let closed = close.filter(|(step, _)| *step <= release.step).map(|(_, total)| *total);
     let Some(promised) = closed.or_else(|| promised_before(bank, release)) else {
         return Some(match close {
@@ -51,7 +54,8 @@ fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {
     short.then_some("and what is left is less than was promised")
 }
 
-/// What was promised under a grant that its log has ended by going on under a later one; none if it has not.
+/// Returns the total spent under the released grant if its author has since used a later grant,
+/// otherwise `None`.
 fn promised_before(bank: &Bank<'_>, release: &Release) -> Option<u64> {
     let came = bank.intake.decisions.values().filter(|it| it.arrival.step <= release.step);
     let headers = came.map(|it| &it.entry.header);

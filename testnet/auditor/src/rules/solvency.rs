@@ -1,4 +1,4 @@
-//! I3, by the sections "Grant" and "Checkpoint" of the protocol.
+//! Checks invariant I3 (solvency), following the specification's "Grant" and "Checkpoint" sections.
 
 use super::broken;
 use crate::books::Books;
@@ -7,9 +7,8 @@ use crate::records::Author;
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
-/// I3: at every instant, what was settled under a grant is at most its limit, and with what was paid
-/// beyond the reserve at most limit and guarantee; the grants of one customer share the largest of their
-/// guarantees.
+/// Checks after every transaction that no reserve has paid more than its grant's limit, and that a
+/// customer's guarantee payments total no more than the largest guarantee among its grants.
 pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
     let (mut books, mut found) = (Books::default(), BTreeMap::new());
     for transaction in &bank.facts.transactions {
@@ -17,7 +16,8 @@ pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
         let Some(id) = transaction.entry else { continue };
         let Some(decision) = bank.intake.decisions.get(&id) else { continue };
         let author = decision.entry.header.author;
-        // By serial, not by entry: postings tell from which reserve it was.
+        // Take the grant from each posting, because an entry may be paid from other grants'
+        // reserves.
         for posting in &transaction.postings {
             if let Account::Reserve { author, serial } = posting.account
                 && let Some(what) = reserve_exceeded(bank, &books, author, serial)
@@ -37,7 +37,7 @@ pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
     all.map(|(what, id)| broken(Invariant::Solvency, what, &[id])).collect()
 }
 
-/// Out of a reserve never goes more than the limit.
+/// Describes the violation if a grant's reserve has paid more than the grant's limit.
 fn reserve_exceeded(bank: &Bank<'_>, books: &Books, author: Author, serial: u16) -> Option<String> {
     let limit = bank.intake.grants.get(&(author, serial)).map_or(0, |grant| grant.limit);
     let settled = books.grants.get(&(author, serial))?.settled;
@@ -45,7 +45,7 @@ fn reserve_exceeded(bank: &Bank<'_>, books: &Books, author: Author, serial: u16)
         .then(|| format!("settled {settled} out of serial {serial} with limit {limit}"))
 }
 
-/// Beyond the reserves of a customer never goes more than one guarantee.
+/// Describes the violation if guarantee payments for the author's customer exceed one guarantee.
 fn guarantee_exceeded(bank: &Bank<'_>, books: &Books, author: Author) -> Option<String> {
     let group = authors_of(bank, author);
     let grants = bank.intake.grants.values().filter(|grant| group.contains(&grant.author));
@@ -54,7 +54,7 @@ fn guarantee_exceeded(bank: &Bank<'_>, books: &Books, author: Author) -> Option<
     (paid > i128::from(most)).then(|| format!("paid {paid} beyond reserves with guarantee {most}"))
 }
 
-/// All authors of the customer of an author.
+/// Returns all authors that belong to the same customer as `author`, including itself.
 pub(super) fn authors_of(bank: &Bank<'_>, author: Author) -> Vec<Author> {
     let holders = || bank.facts.holders.iter();
     let customer = holders().find(|holder| holder.author == author).map(|holder| holder.customer);
@@ -62,7 +62,7 @@ pub(super) fn authors_of(bank: &Bank<'_>, author: Author) -> Vec<Author> {
     holders().filter(|holder| holder.customer == customer).map(|holder| holder.author).collect()
 }
 
-/// What entries of these authors were paid beyond reserves.
+/// Returns the total paid from the guarantee for entries signed by `authors`.
 pub(super) fn guarantee_paid(bank: &Bank<'_>, books: &Books, authors: &[Author]) -> i128 {
     let paid = books.paid.iter().filter(|(_, paid)| paid.guarantee != 0);
     let by = paid.filter(|(id, _)| {

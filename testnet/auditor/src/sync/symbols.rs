@@ -1,25 +1,26 @@
-//! The sections "Symbols" and "Sketches": what a set of (author tag, state tag) pairs is summed up
-//! to, what two sides' sums tell of their difference, and how large it is about.
+//! Rateless set reconciliation, following the specification's "Symbols" and "Sketches" sections.
+//! Symbols encode a set of (author tag, state tag) pairs and reveal the difference between two
+//! sets. Sketches estimate the size of that difference.
 
 use crate::read::{Reader, Refused};
 use std::collections::BTreeSet;
 
-/// The modulus of sums.
+/// The prime modulus of symbol arithmetic.
 pub const P: u64 = (1 << 40) - 87;
-/// Symbols of one stream.
+/// Maximum number of symbols in one stream.
 pub const SYMBOLS_MAX: usize = 1024;
-/// Bytes of a sketch.
+/// Size of a sketch, in bytes.
 pub const SKETCH_BYTES: usize = LEVELS * CELLS;
 
 const LEVELS: usize = 14;
 const CELLS: usize = 32;
 
-/// An author tag and a state tag.
+/// A set element as (author tag, state tag).
 pub type Pair = (u64, u32);
 
-/// One sum.
+/// A reconciliation symbol: modular sums over the set elements that map to it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[allow(missing_docs)] // As the document names them.
+#[allow(missing_docs)] // Fields are as in the specification.
 pub struct Symbol {
     pub states: u64,
     pub products: u64,
@@ -35,24 +36,25 @@ impl Symbol {
         Ok(Self { states, products, checks: reader.u16()? })
     }
 
-    /// Reads the 12 bytes of a symbol.
+    /// Decodes a 12-byte symbol.
     ///
     /// # Errors
-    /// When they are not one.
+    /// Returns [`Refused::Canonical`] if a sum is not below [`P`].
     pub fn from_bytes(bytes: &[u8; 12]) -> Result<Self, Refused> {
         Self::read(&mut Reader::plain(bytes))
     }
 
-    /// Adds δ times what a tag adds.
+    /// Adds the contribution of an author tag with state `delta`. A negative `delta` subtracts.
     fn add(&mut self, author: u64, delta: i64) {
         let residue = residue(delta);
         self.states = (self.states + residue) % P;
         self.products = (self.products + product(author, residue)) % P;
-        // Modulo 2^16 a negative difference is its two's complement.
+        // The low 16 bits of a negative `delta` are already its residue modulo 2^16.
         self.checks = self.checks.wrapping_add(check(author).wrapping_mul((delta & 0xffff) as u16));
     }
 
-    /// The difference that this symbol alone consists of, were it number `at`.
+    /// Returns (author tag, state difference) if this symbol, at index `at`, contains exactly one
+    /// difference.
     fn names(&self, at: usize) -> Option<(u64, i64)> {
         if self.states == 0 || self.products == 0 {
             return None;
@@ -85,19 +87,19 @@ fn power(base: u64, exponent: u64) -> u64 {
     })
 }
 
-/// The function m of the document.
+/// The specification's mixing function `m` (the SplitMix64 finaliser).
 fn mixed(x: u64) -> u64 {
     let x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     x ^ (x >> 31)
 }
 
-/// The function c of the document.
+/// Computes an author tag's 16-bit checksum, the specification's function `c`.
 pub fn check(author: u64) -> u16 {
     (mixed(author) & 0xffff) as u16 | 1
 }
 
-/// The numbers below `end` of the symbols that an author tag maps to, ascending.
+/// Returns the ascending indexes below `end` of the symbols that an author tag contributes to.
 pub fn places(author: u64, end: usize) -> Vec<usize> {
     let mut seed = author;
     let mut draw = || {
@@ -124,7 +126,7 @@ pub fn places(author: u64, end: usize) -> Vec<usize> {
     places
 }
 
-/// The first symbols of a set.
+/// Encodes the first `count` reconciliation symbols of a set.
 pub fn symbols(of: &[Pair], count: usize) -> Vec<Symbol> {
     let mut symbols = vec![Symbol::default(); count];
     for (author, state) in of {
@@ -135,8 +137,8 @@ pub fn symbols(of: &[Pair], count: usize) -> Vec<Symbol> {
     symbols
 }
 
-/// What differs between two sets, by as many symbols of each: author tags with their state less
-/// ours. None if the symbols do not tell.
+/// Decodes the difference between two sets from equally many symbols of each. Returns each
+/// differing author tag with their state minus ours, or `None` if the symbols do not suffice.
 pub fn differences(theirs: &[Symbol], ours: &[Symbol]) -> Option<BTreeSet<(u64, i64)>> {
     let mut left: Vec<Symbol> = theirs
         .iter()
@@ -160,7 +162,7 @@ pub fn differences(theirs: &[Symbol], ours: &[Symbol]) -> Option<BTreeSet<(u64, 
     left.iter().all(|symbol| *symbol == Symbol::default()).then(|| found.into_iter().collect())
 }
 
-/// The sketch of a set.
+/// Computes a set's sketch, from which a peer estimates the size of the set difference.
 pub fn sketch(of: &[Pair]) -> Vec<u8> {
     let mut cells = vec![0u8; SKETCH_BYTES];
     for (author, state) in of {
@@ -172,13 +174,14 @@ pub fn sketch(of: &[Pair]) -> Vec<u8> {
     cells
 }
 
-/// C(8) to C(32).
+/// The specification's table C: estimated differences in a sketch level with 8 to 32 equal cells,
+/// in sixteenths.
 const COUNTS: [u64; 25] = [
     710, 649, 596, 547, 502, 461, 423, 388, 355, 324, 295, 267, 241, // 8 to 20
     216, 192, 169, 147, 126, 106, 87, 68, 50, 33, 16, 0, // 21 to 32
 ];
 
-/// About how many differ, by the sketches of both sides.
+/// Estimates the number of differing elements from the sketches of two sets.
 pub fn estimate(ours: &[u8], theirs: &[u8]) -> u64 {
     let mut total = 0;
     for level in (0..LEVELS).rev() {

@@ -1,11 +1,12 @@
-//! What the messages *have*, *wants* and *banks* say of authors and banks.
+//! Parses the per-author and per-bank state summaries in the `have`, `wants` and `banks` sync
+//! messages.
 
 use super::symbols::P;
 use crate::read::{Reader, Refused};
 
-/// What a side holds of a bank.
+/// A summary of the certificates and bulletin that a peer holds for one bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // As the document names them.
+#[allow(missing_docs)] // Fields are as in the specification.
 pub struct BankVector {
     pub bank: u16,
     pub certificates: Vec<(u16, u32)>,
@@ -22,18 +23,18 @@ impl BankVector {
     }
 }
 
-/// What a side holds of an author.
+/// A summary of the records that a peer holds for one author.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Vector {
-    /// The author tag.
+    /// The author's short id in this session.
     pub author: u64,
-    /// What is held; none if nothing is.
+    /// The summarised records, or `None` if the peer holds nothing for the author.
     pub held: Option<Held>,
 }
 
-/// What is held of an author of which something is held.
+/// The grants, checkpoint, freeze, proof and entries that a [`Vector`] reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // As the document names them.
+#[allow(missing_docs)] // Fields are as in the specification.
 pub struct Held {
     pub grants_tag: u16,
     pub enrolled: bool,
@@ -46,18 +47,18 @@ pub struct Held {
     pub documents: Option<Run>,
 }
 
-/// The core entries of one class.
+/// The sequence numbers that a peer holds in one log, as a bitmap starting at `base`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // As the document names them.
+#[allow(missing_docs)] // Fields are as in the specification.
 pub struct Run {
     pub base: u32,
     pub bitmap: u64,
     pub tags: Vec<u32>,
 }
 
-/// What a side lacks by a vector.
+/// A request for the records that a peer's [`Vector`] shows and the sender lacks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // As the document names them.
+#[allow(missing_docs)] // Fields are as in the specification.
 pub struct Want {
     pub index: u16,
     pub checkpoint: bool,
@@ -70,7 +71,7 @@ pub struct Want {
     pub documents: u64,
 }
 
-/// A bitmap: its bytes up to the last that is not 0.
+/// Reads a length-prefixed bitmap, rejecting trailing zero bytes.
 fn bitmap(reader: &mut Reader<'_>) -> Result<u64, Refused> {
     let length = usize::from(reader.u8()?);
     let bits = reader.narrow(length)?;
@@ -78,7 +79,7 @@ fn bitmap(reader: &mut Reader<'_>) -> Result<u64, Refused> {
     if length == shortest { Ok(bits) } else { Err(Refused::Canonical) }
 }
 
-/// An author tag, as a message has it: 5 bytes, from 1 to P − 1.
+/// Reads a 5-byte author tag, which must be between 1 and P − 1.
 pub(super) fn author_tag(reader: &mut Reader<'_>) -> Result<u64, Refused> {
     let tag = reader.narrow(5)?;
     if (1..P).contains(&tag) { Ok(tag) } else { Err(Refused::Canonical) }
@@ -100,20 +101,20 @@ impl Run {
         Ok(Self { tags, ..run })
     }
 
-    /// The bits whose next higher one is not set.
+    /// Returns the index of the last bit in each stretch of consecutive set bits.
     fn ends(&self) -> impl Iterator<Item = u32> + use<> {
         let bits = self.bitmap;
         let set = move |bit: u32| bit < 64 && bits >> bit & 1 == 1;
         (0..64).filter(move |bit| set(*bit) && !set(*bit + 1))
     }
 
-    /// The sequence numbers held.
+    /// Returns the sequence numbers in the bitmap, ascending.
     pub fn sequences(&self) -> Vec<u32> {
         let held = (0..64).filter(|bit| self.bitmap >> bit & 1 == 1);
         held.filter_map(|bit| self.base.checked_add(bit)).collect()
     }
 
-    /// The sequence numbers with a gap behind them, and the tags of their entries.
+    /// Returns the sequence number and tag of the last entry in each gap-free stretch.
     pub fn tagged(&self) -> Vec<(u32, u32)> {
         let ends = self.ends().filter_map(|bit| self.base.checked_add(bit));
         ends.zip(self.tags.iter().copied()).collect()
@@ -135,7 +136,7 @@ impl Vector {
             enrolled: set(1),
             top: reader.u16()?,
             serials: bitmap(reader)?,
-            // Filled in below, where the flags say so.
+            // The optional fields are read below, according to the flags.
             checkpoint: None,
             freeze: None,
             proven: set(4),
@@ -162,7 +163,7 @@ impl Vector {
 }
 
 impl Held {
-    /// The serials that the vector shows, ascending.
+    /// Returns the serials of the reported grants, ascending.
     pub fn serials(&self) -> Vec<u16> {
         let shown = (0..64).rev().filter(|bit| self.serials >> bit & 1 == 1);
         let above = shown.filter_map(|bit| self.top.checked_sub(bit));

@@ -1,5 +1,5 @@
-//! What a side of a session holds, from its items alone: the tables of "What is held" and the
-//! elements of "Digests", as far as the sessions of the vectors need them.
+//! A simplified model of a replica, built from its items alone. It covers as much of the
+//! specification's "What is held" and "Digests" sections as the sync test vectors need.
 
 use hundi_auditor::hashes::hash;
 use hundi_auditor::records::{Author, Item, Record};
@@ -7,14 +7,14 @@ use hundi_auditor::sync::symbols::Pair;
 use hundi_auditor::sync::{Range, pair, position, wide_tag};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Items that have arrived, in their order.
+/// The items that one replica has received, in order.
 #[derive(Default)]
 pub(crate) struct Held {
     pub(crate) network: [u8; 32],
     items: Vec<Item>,
 }
 
-/// The author that an item is about.
+/// Returns the author that an item belongs to, if any.
 pub(crate) fn author_of(item: &Item) -> Option<Author> {
     match &item.record {
         Record::Grant(record) => Some(record.author),
@@ -35,7 +35,7 @@ impl Held {
         self.items.push(Item::read(&self.network, bytes).unwrap());
     }
 
-    /// The authors that a grant certifies.
+    /// Returns the authors that have at least one grant.
     pub(crate) fn authors(&self) -> BTreeSet<Author> {
         let grants = self.items.iter().filter(|item| matches!(item.record, Record::Grant(_)));
         grants.filter_map(author_of).collect()
@@ -45,7 +45,7 @@ impl Held {
         self.items.iter().filter(move |item| author_of(item) == Some(author))
     }
 
-    /// Serials and ids of an author's grants: the highest id on a tie.
+    /// Returns the ids of an author's grants by serial. The higher id wins a tie.
     pub(crate) fn grants(&self, author: Author) -> BTreeMap<u16, [u8; 32]> {
         let mut grants = BTreeMap::new();
         for item in self.of(author) {
@@ -57,7 +57,7 @@ impl Held {
         grants
     }
 
-    /// Certificate, number and id of the checkpoint held: the highest.
+    /// Returns the (certificate, number, id) of the author's newest checkpoint.
     pub(crate) fn checkpoint(&self, author: Author) -> Option<(u16, u32, [u8; 32])> {
         let of = self.of(author).filter_map(|item| match &item.record {
             Record::Checkpoint(record) => Some((record.certificate, record.number, item.id)),
@@ -66,7 +66,7 @@ impl Held {
         of.max()
     }
 
-    /// The id of the freeze held: the lowest by epoch.
+    /// Returns the id of the author's freeze with the lowest epoch.
     pub(crate) fn freeze(&self, author: Author) -> Option<[u8; 32]> {
         let of = self.of(author).filter_map(|item| match &item.record {
             Record::Freeze(record) => Some((record.epoch, item.id)),
@@ -75,7 +75,7 @@ impl Held {
         of.min().map(|(_, id)| id)
     }
 
-    /// Class, sequence number and id of every entry, ascending.
+    /// Returns the author's entries as sorted (is document, sequence number, id).
     pub(crate) fn entries(&self, author: Author) -> BTreeSet<(bool, u32, [u8; 32])> {
         let of = self.of(author).filter_map(|item| match &item.record {
             Record::Entry(entry) => {
@@ -86,8 +86,8 @@ impl Held {
         of.collect()
     }
 
-    /// Whether no record but certificates, grants and entries has come, and of these no two at one
-    /// number: then all entries are in the core, as these vectors have them.
+    /// Returns whether the replica holds only certificates, grants and entries with distinct
+    /// sequence numbers. In the test vectors, all entries of such a replica are in its core set.
     pub(crate) fn is_plain(&self) -> bool {
         let plain = self.items.iter().all(|item| {
             matches!(item.record, Record::Certificate(_) | Record::Grant(_) | Record::Entry(_))
@@ -100,7 +100,7 @@ impl Held {
         plain && self.authors().into_iter().all(one_log)
     }
 
-    /// The element of an author of which nothing but grants and entries is held.
+    /// Computes an author's set element, assuming that it has only grants and entries.
     fn element(&self, author: Author) -> [u8; 32] {
         let mark = |name| hash(&format!("hundi v1 element {name}"), &self.network, &[]);
         let mut parts: Vec<[u8; 32]> = self.grants(author).into_values().collect();
@@ -110,7 +110,8 @@ impl Held {
         hash("hundi v1 core element", &self.network, &[&name, parts.as_flattened()])
     }
 
-    /// Subjects and elements of the banks of which certificates are held.
+    /// Returns the set element of each bank that has certificates, keyed by the encoded bank
+    /// number.
     pub(crate) fn banks(&self) -> BTreeMap<Vec<u8>, [u8; 32]> {
         let mut ids: BTreeMap<u16, BTreeMap<u16, [u8; 32]>> = BTreeMap::new();
         for item in &self.items {
@@ -126,26 +127,26 @@ impl Held {
         ids.into_iter().map(element).collect()
     }
 
-    /// Authors in a range, with their elements.
+    /// Returns the authors in a sync range, each with its set element.
     fn in_range(&self, range: Range) -> impl Iterator<Item = (Author, [u8; 32])> {
         let place = |author: &Author| position(&self.network, &author.to_bytes());
         let inside = self.authors().into_iter().filter(move |author| range.contains(place(author)));
         inside.map(|author| (author, self.element(author)))
     }
 
-    /// The pairs of a range.
+    /// Returns the (author tag, state tag) pairs of the authors in a sync range.
     pub(crate) fn pairs(&self, link: &[u8; 32], range: Range) -> Vec<Pair> {
         let of = self.in_range(range);
         of.map(|(author, element)| pair(link, &author.to_bytes(), &element)).collect()
     }
 
-    /// The sum of a range.
+    /// Returns the wrapping sum of the 64-bit element tags in a sync range.
     pub(crate) fn sum(&self, link: &[u8; 32], range: Range) -> u64 {
         let of = self.in_range(range);
         of.fold(0, |sum, (_, element)| sum.wrapping_add(wide_tag(link, &element)))
     }
 
-    /// All elements of the core.
+    /// Returns all bank and author elements of the replica's core set.
     pub(crate) fn core(&self) -> Vec<[u8; 32]> {
         let authors = self.authors().into_iter().map(|author| self.element(author));
         self.banks().into_values().chain(authors).collect()

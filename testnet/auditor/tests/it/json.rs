@@ -1,4 +1,4 @@
-//! What the auditor read, in the shape of the vectors.
+//! Converts the auditor's decoded records to the JSON format of the test vectors.
 
 use data_encoding::HEXLOWER;
 use hundi_auditor::records::{Author, Header, Item, Network, Record, Statement};
@@ -33,7 +33,7 @@ fn header(of: &Header) -> Value {
     })
 }
 
-/// The name and fields of a record.
+/// Returns an item's kind name and its fields as JSON.
 pub(crate) fn item(item: &Item) -> (&'static str, Value) {
     match &item.record {
         Record::Certificate(of) => {

@@ -1,5 +1,5 @@
-//! The auditor against the test vectors of the protocol: what it reads is what they say, and it
-//! refuses what they say must be refused, for that reason.
+//! Tests the auditor against the protocol's test vectors: it must decode the valid ones and reject
+//! the invalid ones with the expected error.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod held;
@@ -36,7 +36,7 @@ fn network() -> Network {
     Network::read(&bytes(&file("network.json")["bytes"])).unwrap()
 }
 
-/// The certificates of the vectors, verified under the roots.
+/// Returns the test vectors' certificates, verified against the banks' root keys.
 fn certificates(network: &Network) -> Vec<Certificate> {
     let records = file("records.json");
     let held: Vec<Certificate> = rows(&records)
@@ -52,7 +52,7 @@ fn certificates(network: &Network) -> Vec<Certificate> {
     held
 }
 
-/// The secret of that name in `keys.json`.
+/// Returns the named X25519 secret from `keys.json`.
 fn sealing_secret(name: &str) -> [u8; 32] {
     let keys = file("keys.json");
     let row = rows(&keys["sealing"]).iter().find(|row| row["name"] == name).unwrap();

@@ -1,5 +1,5 @@
-//! The auditor as a judge of whole runs: for every rule a world that holds, and changes that break that
-//! rule and no other.
+//! Tests of the run auditor. Each rule has a scenario that passes, and modifications that violate
+//! only that rule.
 
 mod books;
 mod contested;
@@ -14,7 +14,7 @@ mod world;
 use hundi_auditor::facts::Facts;
 use hundi_auditor::run::{Invariant, judge};
 
-/// The invariants that are broken, each once.
+/// Returns the distinct invariants that a run violates.
 fn broken(facts: &Facts) -> Vec<Invariant> {
     let mut found: Vec<Invariant> = judge(facts).unwrap().iter().map(|it| it.invariant).collect();
     found.dedup();
@@ -27,7 +27,8 @@ fn holds(facts: &Facts) {
     assert!(found.is_empty(), "{found:#?}");
 }
 
-/// Only this invariant is broken, and among what is said of it are these words.
+/// Asserts that only `invariant` is violated, and that one violation's description contains
+/// `words`.
 #[track_caller]
 fn breaks(facts: &Facts, invariant: Invariant, words: &str) {
     let found = judge(facts).unwrap();

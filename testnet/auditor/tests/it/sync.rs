@@ -1,4 +1,4 @@
-//! Sessions as the auditor reads them: every message, and what its values mean.
+//! Tests the auditor's sync message parser and set reconciliation against the session test vectors.
 
 use super::held::{Held, author_of};
 use super::{array, bytes, file, network, rows};
@@ -18,7 +18,7 @@ const EVERYTHING: Range = Range { bits: 0, first: 0 };
 const SIDES: [(&str, Purpose); 2] =
     [("initiator", Purpose::Initiator), ("responder", Purpose::Responder)];
 
-/// The bytes of a subject as the files name it.
+/// Encodes the bank or author in a test vector row as bytes.
 fn subject(row: &Value) -> Vec<u8> {
     let bank = u16::try_from(row["bank"].as_u64().unwrap()).unwrap().to_le_bytes();
     match row.get("key") {
@@ -114,8 +114,8 @@ fn symbols_tell_what_differs() {
     assert_eq!(undecided, 1, "one pair differs in more than its symbols tell");
 }
 
-/// The first session, of which `digests.json` tells the elements: its values, its symbols, and what
-/// the initiator finds by them.
+/// Checks the first session's fingerprints, symbols and decoded differences against the replica
+/// contents in `digests.json`.
 #[test]
 fn the_first_session_says_what_its_replicas_hold() {
     let (sync, digests) = (file("sync.json"), file("digests.json"));
@@ -142,7 +142,7 @@ fn the_first_session_says_what_its_replicas_hold() {
         let Message::Symbols { stream, start: 0, symbols: theirs } = line else { continue };
         let [ours, held] = match stream {
             Stream::Head => sets("head"),
-            // Banks are in no stream of the core.
+            // Core streams contain only authors, so filter out the banks.
             Stream::Core(_) => [0, 1].map(|at| {
                 let authors = rows(&replicas[at]["core"]).iter();
                 let authors = authors.filter(|row| row["subject"].get("key").is_some());
@@ -160,7 +160,7 @@ fn the_first_session_says_what_its_replicas_hold() {
         let theirs = told.into_iter().filter(|(tag, _)| state(&held, *tag) > 0);
         found.insert(*stream, theirs.map(|(tag, _)| tag).collect::<BTreeSet<u64>>());
     }
-    // Of whom the other side holds something, the initiator says what it holds itself.
+    // The initiator must send a state vector for each differing author that the responder holds.
     let vectors = lines.iter().find_map(|line| match line {
         Message::Have { vectors, .. } => Some(vectors.iter().map(|one| one.author).collect()),
         _ => None,
@@ -173,8 +173,8 @@ fn message(line: &Value) -> Message {
     Message::read(&bytes(&line["bytes"])).unwrap()
 }
 
-/// Goes through all messages of a session, and shows each with its place, its sender, and what both
-/// sides hold as it is sent.
+/// Replays a session, calling `see` with each message's index, sender, content, and both sides'
+/// state at the time of sending.
 fn walk(session: &Value, mut see: impl FnMut(usize, usize, &Message, &[Held; 2])) {
     let mut held = SIDES.map(|(side, _)| {
         let mut held = Held::new(network().id);
@@ -194,7 +194,7 @@ fn walk(session: &Value, mut see: impl FnMut(usize, usize, &Message, &[Held; 2])
     }
 }
 
-/// Sides take turns, and a turn ends once.
+/// The two sides alternate turns, and a session ends with `equal` or with both sides finished.
 #[test]
 fn turns_alternate_and_sessions_end() {
     for session in rows(&file("sync.json")["sessions"]) {
@@ -222,7 +222,8 @@ fn turns_alternate_and_sessions_end() {
     }
 }
 
-/// In sessions of grants and entries alone, every value follows from the items.
+/// In sessions with only certificates, grants and entries, every fingerprint, symbol, sketch and
+/// range sum can be recomputed from the sender's items.
 #[test]
 fn values_follow_from_items() {
     let (mut plain, mut seen) = (0, BTreeSet::new());
@@ -296,7 +297,7 @@ fn check_values(
     }
 }
 
-/// What vectors say is what their side's items make of it.
+/// Each state vector in a `have` message must match the items that its sender holds.
 #[test]
 fn vectors_say_what_their_side_holds() {
     let (mut known, mut unknown, mut tags) = (0, 0, 0);
@@ -322,12 +323,12 @@ fn vectors_say_what_their_side_holds() {
     assert!(known >= 5 && unknown >= 40 && tags >= 8);
 }
 
-/// The author held that has this tag.
+/// Finds the author whose short id on this link is `tag`.
 fn author(link: &[u8; 32], held: &Held, tag: u64) -> Option<Author> {
     held.authors().into_iter().find(|author| author_tag(link, &author.to_bytes()) == tag)
 }
 
-/// Checks a vector, and counts the tags of entries in it.
+/// Asserts that a state vector matches the replica, and returns the number of entry tags checked.
 fn check_vector(link: &[u8; 32], held: &Held, author: Author, vector: &Vector) -> usize {
     let said = vector.held.as_ref().unwrap();
     let grants = held.grants(author);
@@ -357,7 +358,7 @@ fn check_vector(link: &[u8; 32], held: &Held, author: Author, vector: &Vector) -
     tags
 }
 
-/// Whatever is wanted by a vector is in it, and comes in the next turn.
+/// Every requested item must appear in the peer's state vector and arrive in the peer's next turn.
 #[test]
 fn what_is_wanted_comes() {
     let mut wanted = 0;
@@ -426,8 +427,8 @@ fn check_want(want: &Want, vector: &Vector, items: &[&Item]) {
     }
 }
 
-/// Certificates, then evidence with the grants that it needs, then the rest, entries behind their
-/// author's records.
+/// Each turn must send certificates first, then freezes and proofs with their grants, then the
+/// rest. An author's entries follow its grants and checkpoint.
 #[test]
 fn items_go_in_order() {
     let network = network().id;
@@ -446,7 +447,7 @@ fn items_go_in_order() {
     assert!(evidence >= 4);
 }
 
-/// Checks the items of one turn, and counts the evidence among them.
+/// Asserts the item order within one turn, and returns the number of freezes and proofs.
 fn check_order(turn: &[Item]) -> usize {
     let is_evidence = |item: &Item| matches!(item.record, Record::Freeze(_) | Record::Proof(_));
     let mut evidence = 0;

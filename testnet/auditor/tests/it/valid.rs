@@ -1,4 +1,4 @@
-//! The valid vectors.
+//! Tests that the auditor decodes, verifies and decrypts the valid test vectors.
 
 use super::{array, bytes, certificates, file, json, network, rows, sealed_kind};
 use super::{sealing_public, sealing_secret};

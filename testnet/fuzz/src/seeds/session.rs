@@ -1,5 +1,5 @@
-//! Inputs of the target `session`: what two nodes really say, and meetings that reach every message
-//! there is.
+//! Seed inputs for the `session` target: transcripts of real sync sessions, and two-replica setups
+//! that cover every message type.
 
 use crate::replica::Node;
 use crate::session::MEETING;
@@ -15,7 +15,8 @@ pub(super) fn sessions() -> Vec<Vec<u8>> {
     heard.into_iter().flatten().chain(meetings()).collect()
 }
 
-/// What each of two nodes hears, behind the byte that says which side it is.
+/// Runs a sync session, and returns the messages that each node received, after a byte that
+/// identifies its side.
 fn heard(one: &Node, other: &Node) -> [Vec<u8>; 2] {
     let nodes = [one, other];
     let config = || Config { others_items_max: 100, ..Config::default() };
@@ -48,12 +49,13 @@ const FORCE: u8 = 1;
 const DIFFERS: u8 = 4;
 const BOTH_OWN: u8 = 0x18;
 const SHORT_MESSAGES: u8 = 0x20;
-/// Which items of the pool a side holds: everything; nothing; and some that differ.
+/// Bit masks of the pool items that a replica holds.
 const ALL: u64 = u64::MAX;
 const NONE: u64 = 0;
 const SOME: u64 = 0x0f0f_5a5a_3c3c_9999;
 
-/// Flags, crowd and scopes, pools, and what is done to messages: how many pass, what, how.
+/// Returns two-replica inputs. Each has flags, filler authors and scopes, two pool masks, and a
+/// list of alterations (messages to skip, operation, arguments).
 fn meetings() -> Vec<Vec<u8>> {
     let seed = |flags: u8, crowd: u8, pools: [u64; 2], changes: &[u8]| {
         let mut bytes = vec![MEETING | flags, crowd];
@@ -75,13 +77,14 @@ fn meetings() -> Vec<Vec<u8>> {
         seed(0, small_scope(5, 2, 0), [SOME, ALL], &[]),
         seed(DIFFERS, small_scope(3, 2, 3), [SOME, !SOME], &[]),
         seed(0, small_scope(3, 3, 3), [NONE; 2], &[]),
-        // A stream whose second part never comes.
+        // Drop the second part of a symbol stream.
         seed(0, 4, [NONE; 2], &[5, 0]),
-        // Dropped, doubled, changed, cut, replaced, preceded, swapped.
+        // Drop, duplicate, corrupt, truncate, replace, inject and reorder messages.
         seed(0, 3, [SOME, !SOME], &[1, 0, 2, 1, 3, 2, 9, 0, 0x10, 4, 3, 5, 0, 2, 4, 2, 4, 0]),
         seed(0, 5, [SOME, ALL], &[9, 5, 2, 4, 0, 3, 6, 8, 2, 40, 0, 1, 20, 6]),
     ];
-    // Subjects that no hash would have drawn, in the symbols of both sides.
+    // Add authors with extreme tags, which hashing practically never produces, to both sides'
+    // symbols.
     for tags in EXTREME_TAGS.chunks(4) {
         let mut changes = Vec::new();
         for (at, tag) in tags.iter().enumerate() {

@@ -1,40 +1,42 @@
-//! Holds in the journal: atomic decisions, activation, and a conversion that may be interrupted or repeated.
+//! Model of escrow holds in journal format 2: atomic decisions, activation, and a conversion from
+//! format 1 that may be interrupted or repeated.
 //!
-//! Format 2 is activated in every state that one gateway of format 1 can reach, also with transfers in flight. From then on
-//! any input may arrive at any time, any number of times, which covers stale reads, retries and crashes of all gateways.
+//! Format 2 is activated in every state that one format 1 gateway can reach, even with transfers in
+//! flight. Any input may then arrive at any time and any number of times, which covers stale reads,
+//! retries and gateway crashes.
 
 use super::{Attempt, FROZEN, Happening, Holds, ONCE, STANDS, Share, Terms, WHOLE, World};
 use stateright::{Model, Property};
 
-/// The law that a hold's state agrees with its postings.
+/// Property: a hold's state agrees with its postings.
 pub const CONSISTENT: &str = "an open hold has paid nothing out, and an ended hold is empty";
-/// The law that a conversion can always be completed.
+/// Property: a conversion from format 1 can always be completed.
 pub const COMPLETES: &str =
     "after the deadline, a conversion and a tick empty every hold that has terms";
 
-/// A deliberate fault in the rules.
+/// A deliberate bug in the escrow rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// Each attempt captures under a reference of its own.
+    /// Each attempt pays out under its own idempotency reference.
     SumOfAttempt,
     /// The gateway, and not the journal, checks that a hold is open.
     ChecksOutsideJournal,
     /// Plain transfers still reach escrow accounts after activation.
     EscrowTakesTransfers,
-    /// The conversion believes the register over the postings.
+    /// The conversion trusts the customer database over the postings.
     IgnoresPostings,
-    /// A repeated conversion opens a hold again.
+    /// A repeated conversion reopens a hold.
     AdoptsTwice,
-    /// A tick returns money that has no terms.
+    /// A tick returns escrowed money whose terms are lost.
     ExpiresWithoutTerms,
-    /// A tick expires nothing.
+    /// A tick never expires a hold.
     NeverExpires,
 }
 
-/// The model.
+/// The escrow model for journal format 2.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct JournalHolds {
-    /// Its fault, if any.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
@@ -46,7 +48,7 @@ enum Hold {
     Ended,
 }
 
-/// The postings and the register, and the journal's hold for each attempt.
+/// The complete model state: the format 1 state, and the journal's hold for each attempt.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
     world: World,
@@ -54,14 +56,14 @@ pub struct State {
     holds: [Hold; 2],
 }
 
-/// One step.
+/// A transition of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// A step of the format 1 model.
     Format1(Happening),
     /// Format 2 is activated.
     Activate,
-    /// The journal decides an input about this attempt.
+    /// The journal handles an input for the given attempt.
     Decide(usize, Input),
 }
 
@@ -74,15 +76,15 @@ pub enum Input {
     Fund(usize),
     /// Cancels the attempt.
     Void,
-    /// Expires the attempt if it is due.
+    /// Expires the attempt if its deadline has passed.
     Tick,
-    /// Converts an attempt of format 1, with the register's terms.
+    /// Converts a format 1 attempt, using the terms in the customer database.
     Adopt,
-    /// Two admins return money that has no terms.
+    /// Two administrators return escrowed money whose terms are lost.
     VoidFrozen,
 }
 
-/// Every input that needs no admins.
+/// All inputs that need no administrator approval.
 const ORDINARY: [Input; 6] =
     [Input::Open, Input::Fund(0), Input::Fund(1), Input::Void, Input::Tick, Input::Adopt];
 
@@ -132,7 +134,7 @@ impl JournalHolds {
             (Input::Open, Hold::Absent)
                 if is_unused && !is_paid && !last.holds.contains(&Hold::Open) =>
             {
-                // An unfunded attempt with lost terms has left no trace. Its number now names a new one.
+                // An unfunded attempt whose terms were lost left no trace, so its number is reused.
                 attempt.was_told = false;
                 false
             }
@@ -166,7 +168,7 @@ impl JournalHolds {
             }
             _ => return next,
         };
-        // The capture, the end and the returns belong to the same decision.
+        // Paying out, ending the hold and returning shares are one atomic decision.
         attempt.is_passed |=
             !is_over && attempt.is_collected() && (!is_paid || self.has(Bug::SumOfAttempt));
         *hold = if is_over || attempt.is_collected() || attempt.is_late {
@@ -209,7 +211,7 @@ impl Model for JournalHolds {
             }
         } else {
             Holds::default().actions(&state.world, &mut earlier);
-            // Races between gateways of format 1 are checked by their own model.
+            // The format 1 model already checks races between its gateways.
             earlier.retain(|it| !matches!(it, Happening::Looks(_, 0)));
             steps.push(Step::Activate);
         }
@@ -225,7 +227,7 @@ impl Model for JournalHolds {
             Step::Activate => {
                 let mut next = State { is_active: true, ..last.clone() };
                 if !self.has(Bug::EscrowTakesTransfers) {
-                    // The journal refuses every transfer that is still in flight.
+                    // The journal rejects every format 1 transfer that is still in flight.
                     next.world.gateways = Default::default();
                 }
                 next

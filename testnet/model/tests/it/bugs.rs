@@ -1,5 +1,5 @@
-//! Each law fails for a bank with a bug, with a run that shows it: so each says something, and
-//! the model has what it takes to break it.
+//! Checks that every invariant of the settlement model has a counterexample under some injected
+//! bug, which shows that none is vacuous.
 
 use hundi_model::bug::Bug;
 use hundi_model::properties::{self, laws};
@@ -7,7 +7,7 @@ use hundi_model::world::Bank;
 use stateright::{Checker, HasDiscoveries, Model};
 use std::collections::BTreeSet;
 
-/// Which law each bug breaks.
+/// Each bug, with an invariant that it violates.
 const BREAKS: [(Bug, &str); 14] = [
     (Bug::WritesWhatWasOvertaken, properties::SOLVENCY),
     (Bug::WritesWhatWasOvertaken, properties::EXACTLY_ONCE),

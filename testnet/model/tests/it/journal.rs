@@ -1,9 +1,9 @@
-//! The real journal decides as the model does: both are walked through every book that can arise,
-//! and asked everything in each.
+//! Differential test: sends every request to both the model and the real journal, in every
+//! reachable journal state, and compares the results.
 //!
-//! The gateways are in the model only. A unit of work is written to the book as it was read, so
-//! that whatever two gateways do, the book goes through decisions made one after the other; these
-//! are what is compared here. Clocks go forwards and back, as those of two gateways would.
+//! Only the model has gateways. Stale writes are rejected, so their decisions are serialised, and
+//! it is enough to compare sequential decisions. The clock moves both forwards and backwards, as it
+//! would with two gateways.
 
 use crate::real::Stage;
 use hundi_journal::bank::Bank;
@@ -17,10 +17,10 @@ use hundi_model::rule::{Draw, Request, View};
 use hundi_model::world::requests;
 use std::collections::HashSet;
 
-/// Calls with randomness of their own that are made where the order drawn matters.
+/// Attempts with different entropy for a request whose result depends on the random payout order.
 const DRAWS: u8 = 8;
 
-/// All that both books say.
+/// The journal state that is compared between the model and the real bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Seen {
     entries: Vec<(Standing, i8)>,
@@ -59,7 +59,7 @@ fn accounts() -> impl Iterator<Item = (Author, Account)> {
     Author::ALL.into_iter().flat_map(|author| Account::ALL.map(|account| (author, account)))
 }
 
-/// What a walk has been through.
+/// Statistics of a state space traversal.
 #[derive(Debug, Default)]
 struct Walked {
     books: usize,
@@ -67,14 +67,14 @@ struct Walked {
     draws: u32,
 }
 
-/// Both sides, asked the same.
+/// A traversal of the state space that sends the same requests to the model and the real bank.
 struct Walk {
     stage: Stage,
     bug: Option<Bug>,
 }
 
 impl Walk {
-    /// From the funded book to every other one, or to the first difference.
+    /// Explores every journal state reachable from the initial one. Fails at the first difference.
     fn everywhere(&self) -> Result<Walked, String> {
         let mut walked = Walked::default();
         let mut known = HashSet::from([Book::funded()]);
@@ -95,7 +95,7 @@ impl Walk {
         Ok(walked)
     }
 
-    /// What the model makes of a request, for each order that may be drawn.
+    /// Returns the model's resulting states for a request, one per distinct payout order.
     fn model_after(&self, book: &Book, late: bool, request: Request) -> Vec<Book> {
         let view = View { book, late, taken: 0, bug: self.bug };
         let orders = match request {
@@ -113,8 +113,8 @@ impl Walk {
         after
     }
 
-    /// Has the real bank decide, as often as it takes to see every order, and pairs each book that
-    /// the model expects with a bank that agrees.
+    /// Runs a request on the real bank, repeating it to cover every payout order. Pairs each
+    /// expected model state with a matching bank.
     fn compare(
         &self,
         book: &Book,
@@ -142,7 +142,7 @@ impl Walk {
         Ok(agreed)
     }
 
-    /// Asks the real bank; what it answers must be what the model expects.
+    /// Sends a request to the real bank, and checks its response against the model.
     fn ask(
         &self,
         book: &Book,
@@ -204,7 +204,8 @@ fn the_real_journal_decides_as_the_model_does_in_every_book() {
     assert!(walked.draws > 0, "the order drawn has decided who is paid");
 }
 
-/// Bugs in what one gateway decides; the others are in how two of them write.
+/// Covers the bugs in a single gateway's decisions. The other bugs affect only how decisions are
+/// written.
 #[test]
 #[ignore = "long: many books"]
 fn a_model_with_another_rule_disagrees_with_the_real_journal() {

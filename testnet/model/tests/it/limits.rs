@@ -1,4 +1,5 @@
-//! Standing limits, held shares and villages: every state of the sound rules, and a run against every bug.
+//! Exhaustive checks of the renewal, market, escrow and village models, with a counterexample for
+//! every injected bug.
 
 use hundi_model::holds::format2::{self, JournalHolds};
 use hundi_model::holds::{self, Holds};

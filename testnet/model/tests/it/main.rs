@@ -1,5 +1,5 @@
-//! The model: every state of the sound bank, a run against every bug, and the real journal beside
-//! it.
+//! Model checking tests: exhaustive checks of the correct models, a counterexample for every
+//! injected bug, and a comparison with the real journal.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod bugs;

@@ -1,4 +1,5 @@
-//! The real bank with the cast of the model: the same authors, grants and entries, signed.
+//! Fixture that runs the real bank with the model's payers, grants and entries, signed with real
+//! keys.
 
 use hundi_journal::account::{Account as RealAccount, CustomerId, Party};
 use hundi_journal::bank::{Bank, HandleError, Profile};
@@ -19,16 +20,16 @@ const START: u32 = 1_000_000;
 const SERIAL: Serial = Serial(1);
 const SPARE: Serial = Serial(2);
 
-/// The entries as they travel, and everything that they and the bank are signed with.
+/// The signed entries, and the keys of the payers and the bank.
 pub struct Stage {
     network: Network,
     keys: Keys,
     payers: [Wallet; 2],
-    /// Each with the log that ends in it.
+    /// Each signed entry, with its payer's log up to and including it.
     entries: Vec<(Log, Made)>,
 }
 
-/// An author of the bank.
+/// An enrolled device, with its customer account and currency.
 struct Wallet {
     person: Person,
     customer: CustomerId,
@@ -46,14 +47,14 @@ impl Wallet {
         Self::new(network, seed, CustomerId([seed; 16]), author)
     }
 
-    /// A payee has an author for every currency.
+    /// Creates a payee's wallet. A payee needs one per currency.
     fn payee(network: &Network, payee: Payee, currency: Author) -> Self {
         let seed = 10 + 2 * payee as u8 + currency as u8;
         Self::new(network, seed, customer_of(payee), currency)
     }
 }
 
-/// What the bank signs and opens with.
+/// Returns the bank's secret keys.
 fn secrets() -> hundi_people::Bank {
     hundi_people::Bank::new(BANK, [200, 201, 202, 203])
 }
@@ -71,7 +72,7 @@ impl Stage {
         stage
     }
 
-    /// Signs an entry of the cast; those before it are signed already.
+    /// Signs one of the model's entries. Its predecessors must already be signed.
     fn sign(&mut self, entry: Entry) -> (Log, Made) {
         let terms = entry.terms();
         let payee = Wallet::payee(&self.network, terms.payee, terms.author).person;
@@ -84,22 +85,22 @@ impl Stage {
         (payer.log.clone(), made)
     }
 
-    /// The id of an entry.
+    /// Returns an entry's ID.
     pub fn id(&self, entry: Entry) -> Hash {
         self.entries[entry as usize].1.id
     }
 
-    /// An entry as it is submitted.
+    /// Returns an entry encoded for submission.
     pub fn item(&self, entry: Entry) -> Vec<u8> {
         self.entries[entry as usize].1.item.clone()
     }
 
-    /// The key of an author.
+    /// Returns a payer's public key.
     pub fn key(&self, author: Author) -> PublicKey {
         self.payers[author as usize].person.author.key
     }
 
-    /// A bank with all grants funded.
+    /// Returns a new bank with all grants issued and funded.
     pub fn bank(&self) -> Bank {
         let profile = Profile { guarantee_per_payee_percent: 100 };
         let mut bank = Bank::new(self.network.clone(), BANK, profile).unwrap();
@@ -148,7 +149,8 @@ impl Stage {
         inputs
     }
 
-    /// Has the bank decide, before claim-until by its clock or after it.
+    /// Passes an input to the bank, with its clock at the claim deadline if `late`, and otherwise
+    /// before it.
     pub fn handle(
         &self,
         bank: &mut Bank,
@@ -162,13 +164,13 @@ impl Stage {
         bank.handle(now, [entropy; 32], input, &self.keys)
     }
 
-    /// What the bank's books say about an entry, in the words of the model.
+    /// Returns an entry's status in the real bank, converted to the model's type.
     pub fn standing(&self, bank: &Bank, entry: Entry) -> Standing {
         match bank.entry(&self.id(entry)).map(|held| held.standing) {
             None => Standing::Absent,
             Some(RealStanding::Contested) => Standing::Contested,
             Some(RealStanding::Provisional { from_guarantee, .. }) => Standing::Provisional {
-                // The bank's balances tell.
+                // Checked through the account balances instead.
                 from_spare: 0,
                 from_guarantee: i8::try_from(from_guarantee.minor()).unwrap(),
             },
@@ -182,13 +184,13 @@ impl Stage {
         }
     }
 
-    /// What an entry has moved.
+    /// Returns the amount that an entry has paid its payee.
     pub fn moved(&self, bank: &Bank, entry: Entry) -> i8 {
         let paid = bank.entry(&self.id(entry)).map(|held| held.paid).unwrap_or_default();
         i8::try_from(paid.minor()).unwrap()
     }
 
-    /// What an account holds in an author's currency.
+    /// Returns an account's balance in a payer's currency.
     pub fn balance(&self, bank: &Bank, currency: Author, account: Account) -> i8 {
         let payer = &self.payers[currency as usize];
         let real = match account {
@@ -203,14 +205,16 @@ impl Stage {
         i8::try_from(bank.books().balance(real, payer.currency)).unwrap()
     }
 
-    /// The review of an author, and where its contradiction starts.
+    /// Returns the state of a payer's review, and the running total at which its double spend
+    /// starts.
     pub fn case(&self, bank: &Bank, author: Author) -> (Case, Option<i8>) {
         let Some(case) = bank.cases().get(&self.key(author)) else { return (Case::None, None) };
         let lowest = case.lowest.get(&SERIAL).map(|start| i8::try_from(start.minor()).unwrap());
         (if case.closed.is_some() { Case::Closed } else { Case::Open }, lowest)
     }
 
-    /// Whether claim-until has passed for an author's grant, and what is settled under it.
+    /// Returns whether the claim deadline of a payer's grant has passed, and the amount settled
+    /// under it.
     pub fn grant(&self, bank: &Bank, author: Author) -> (bool, i8) {
         let grant = bank.grant(&self.key(author), SERIAL).unwrap();
         (grant.claims_ended, i8::try_from(grant.settled.minor()).unwrap())

@@ -1,10 +1,11 @@
-//! Every state that the sound bank can reach.
+//! Exhaustive check of the settlement model without injected bugs.
 
 use hundi_model::world::Bank;
 use stateright::{Checker, Model};
 use std::time::Instant;
 
-/// How many there are. Another number means that the model has changed: say so in `docs/internals/model.md`.
+/// Number of reachable states. If it changes, the model has changed: update
+/// `docs/internals/model.md`.
 const STATES: usize = 1_288_319;
 
 #[test]

@@ -1,4 +1,4 @@
-//! `hundi-testnet` beside programs that only say what they were given.
+//! Tests the `hundi-testnet` launcher against stub binaries that echo their arguments.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::fs::{self, Permissions};
@@ -6,14 +6,15 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-// One test: what another thread starts while a program is written would keep that program from starting.
+// Keep this as a single test: a process spawned by another thread while a stub is being written
+// would keep the stub from executing.
 #[test]
 fn the_judge_that_knows_a_command_gets_all_of_it_and_answers_for_it() {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
     let _old = fs::remove_dir_all(&dir);
     fs::create_dir_all(&dir).unwrap();
     fs::copy(env!("CARGO_BIN_EXE_hundi-testnet"), dir.join("hundi-testnet")).unwrap();
-    // As somebody types it, without cargo.
+    // Run the launcher as a user would, outside Cargo.
     let typed = |arguments: &[&str]| {
         let mut command = Command::new(dir.join("hundi-testnet"));
         let output = command.args(arguments).env_remove("CARGO").output().unwrap();
@@ -35,7 +36,7 @@ fn the_judge_that_knows_a_command_gets_all_of_it_and_answers_for_it() {
     };
     said(&["try", "--no-browser"], "hundi-town 2 try --no-browser");
     said(&["sim", "--scenario", "a b"], "hundi-judges 3 sim --scenario a b");
-    // Help is that of all commands.
+    // Help goes to `hundi-judges`, which lists every command.
     said(&["--help"], "hundi-judges 1 --help");
     said(&[], "hundi-judges 0");
 }

@@ -1,4 +1,5 @@
-//! Many phones in one process: each has the engine of a page, a socket of its own, and a store in memory.
+//! Simulates many phones in one process. Each has a web wallet's engine, its own WebSocket and an
+//! in-memory store.
 
 use super::small;
 use crate::bench::counter::seed;
@@ -24,20 +25,20 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::task::JoinSet;
 use tokio_tungstenite::tungstenite::{self, Message};
 
-/// Phones that are on their way in at once.
+/// Maximum number of phones that are connecting at the same time.
 const COMING: usize = 100;
-/// How often it is looked whose time has come.
+/// Interval between checks for due timers.
 const TICK: Duration = Duration::from_millis(100);
 
 struct Phone {
     engine: Engine,
     store: BTreeMap<Key, Vec<u8>>,
     wake_ms: u64,
-    /// Whether a session has ended.
+    /// Whether the phone has completed its first sync session.
     is_met: bool,
 }
 
-/// All of them, by their links: the first has the key of the first customer.
+/// The simulated phones, keyed by link. The n-th phone to connect uses the n-th customer's keys.
 pub(super) struct Phones {
     people: SocketAddr,
     network: Network,
@@ -48,7 +49,7 @@ pub(super) struct Phones {
     met: usize,
     calls: u64,
     ticked: Instant,
-    /// The last payment of which a phone has heard.
+    /// ID of the latest payment that any phone was notified of.
     paid: Option<Hash>,
 }
 
@@ -84,7 +85,7 @@ impl Phones {
         self.all.len()
     }
 
-    /// Has more come, until so many have met the gateway.
+    /// Connects more phones, until `count` have synced with the gateway.
     pub(super) async fn connect(&mut self, count: usize) -> Result<()> {
         for number in self.met..count {
             self.serve_until(|it| number < it.met + COMING).await?;
@@ -103,7 +104,8 @@ impl Phones {
         self.serve_until(|it| it.met == count).await
     }
 
-    /// Has the last phone hand in a payment to the first one. Returns how long it takes until that has it.
+    /// Submits a payment to the first phone over the last phone's link. Returns the time until the
+    /// payee receives it.
     pub(super) async fn pay_first(&mut self, made: Made) -> Result<Duration> {
         let (begun, last) = (Instant::now(), *self.all.keys().last().context("nobody is there")?);
         self.links.send(last, [&[TAG_ITEM], &made.item[..]].concat()).await?;
@@ -111,7 +113,7 @@ impl Phones {
         Ok(begun.elapsed())
     }
 
-    /// Has them do what phones do, until something holds.
+    /// Runs the phones' event loop until `holds` returns true.
     pub(super) async fn serve_until(&mut self, holds: impl Fn(&Self) -> bool) -> Result<()> {
         let begun = Instant::now();
         while !holds(self) {
@@ -147,7 +149,7 @@ impl Phones {
         Ok(())
     }
 
-    /// That of the next customer.
+    /// Creates the next customer's phone.
     fn phone(&self) -> Result<Phone> {
         let seed = seed(self.all.len());
         let (signing, sealing) = (SecretKey::from_seed(&seed), SealingSecret::from_bytes(&seed));

@@ -1,5 +1,5 @@
-//! A device that is driven as the daemon drives it, on one thread: an engine, and a store behind
-//! it that the engine's writes go to.
+//! A device for the large-store benchmark: an engine and its on-disk store, driven as in the daemon
+//! but on a single thread.
 
 use crate::bench::measure::thread_ns;
 use crate::bench::signer::{START, Signer};
@@ -15,48 +15,48 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// The clock of the device: a day after the last entry of the world.
+/// The device's fixed clock, in Unix milliseconds: later than every generated entry.
 const NOW_MS: u64 = (START as u64 + 60 * 86_400) * 1_000;
 
-/// An engine on a store.
+/// A node engine backed by an on-disk store.
 pub(super) struct Device {
     engine: Engine,
     shelf: Overlay,
     store: Arc<Store>,
 }
 
-/// What opening took.
+/// Time and memory used to open a device.
 pub(super) struct Opened {
-    /// Until the store was open, milliseconds.
+    /// Time until the store was open, in milliseconds.
     pub(super) store_ms: u64,
-    /// Until the engine was, milliseconds.
+    /// Time until the engine was ready, in milliseconds.
     pub(super) open_ms: u64,
-    /// Processor time until the engine was, all threads, milliseconds.
+    /// CPU time of all threads until the engine was ready, in milliseconds.
     pub(super) cpu_ms: u64,
-    /// The most memory that was held on the way, bytes.
+    /// Peak heap usage while opening, in bytes.
     pub(super) peak_bytes: u64,
-    /// Memory of the process by then, bytes.
+    /// Resident memory of the process after opening, in bytes.
     pub(super) process_bytes: u64,
 }
 
-/// What publishing took.
+/// CPU time used to publish a batch of items.
 pub(super) struct Work {
-    /// The engine's part, and telling the shelf of it, nanoseconds.
+    /// Time in the engine and the in-memory write overlay, in nanoseconds.
     pub(super) applied_ns: u64,
-    /// Making it durable, nanoseconds.
+    /// Time to commit the batch to disk, in nanoseconds.
     pub(super) stored_ns: u64,
 }
 
-/// What was in memory until it was closed, bytes.
+/// Heap memory freed by closing a device.
 pub(super) struct Closed {
-    /// Of the engine.
+    /// Bytes freed by dropping the engine.
     pub(super) engine_bytes: u64,
-    /// Of the store.
+    /// Bytes freed by dropping the store.
     pub(super) store_bytes: u64,
 }
 
 impl Device {
-    /// Opens the store in a directory, and a relay on it.
+    /// Opens the store in `dir` and loads a relay engine (one without keys) from it.
     pub(super) fn open(dir: &Path, signer: &Signer) -> Result<(Self, Opened)> {
         PeakAlloc.reset_peak_usage();
         let before = PeakAlloc.current_usage();
@@ -83,7 +83,7 @@ impl Device {
         Ok((Self { engine, shelf, store }, opened))
     }
 
-    /// Has the engine take items, all of which must be news to it, and stores what it says.
+    /// Publishes items to the engine and persists its writes. Fails unless every item is new.
     pub(super) fn publish(&mut self, items: Vec<Vec<u8>>) -> Result<Work> {
         let mut work = Work { applied_ns: 0, stored_ns: 0 };
         let from = thread_ns();
@@ -129,7 +129,7 @@ impl Device {
         Ok(self.store.stats()?)
     }
 
-    /// Closes both, and says what each has let go of.
+    /// Drops the engine and the store, and returns the memory that each freed.
     pub(super) fn close(self) -> Closed {
         let Self { engine, shelf, store } = self;
         let held = |thing: &mut dyn FnMut()| {
@@ -144,13 +144,13 @@ impl Device {
     }
 }
 
-/// Processor time of this process so far, milliseconds.
+/// Returns the CPU time used by this process, in milliseconds.
 fn process_ms() -> u64 {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     u64::try_from(time.tv_sec * 1_000 + time.tv_nsec / 1_000_000).unwrap_or(0)
 }
 
-/// What of this process is in memory, as the system counts it.
+/// Returns this process's resident set size, in bytes.
 fn process_bytes() -> Result<u64> {
     let status = std::fs::read_to_string("/proc/self/status").context("cannot read own status")?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

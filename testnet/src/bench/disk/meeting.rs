@@ -1,5 +1,5 @@
-//! A contact of a device's replica with a copy of it. Both read what they have in common from the
-//! one store; what differs is on its way to it and never arrives.
+//! Syncs two copies of a device's replica. Both read their shared items from the same store; the
+//! items that differ stay in in-memory overlays and are never persisted.
 
 use super::device::Device;
 use crate::bench::measure::Meter;
@@ -14,13 +14,13 @@ use std::sync::Arc;
 
 const HANDSHAKE: [u8; 32] = [5; 32];
 
-/// What became of the contact.
+/// Result of syncing the two copies.
 pub(super) struct Met {
-    /// What both said, bytes.
+    /// Bytes sent in both directions.
     pub(super) bytes: u64,
-    /// The most that one of the sessions held, bytes.
+    /// Peak memory of either session, in bytes.
     pub(super) session_bytes: u64,
-    /// How many of the two do not hold everything.
+    /// Number of copies that still lack entries afterwards.
     pub(super) unequal: u64,
 }
 
@@ -43,7 +43,7 @@ impl Side {
     }
 }
 
-/// Has two copies of a device's replica take `fresh` by turns, and meet.
+/// Clones the device's replica twice, splits the `fresh` items between the copies, and syncs them.
 pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
     let mut sides = [(); 2].map(|()| {
         let mut replica = device.engine().replica().clone();
@@ -101,7 +101,7 @@ pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
     })
 }
 
-/// What of a session's outputs is on its way out of it.
+/// Returns the heap size of a session's outputs, which is excluded from the session's memory.
 fn bytes_of(outs: &Vec<Out>) -> usize {
     let inside = outs.iter().map(|out| match out {
         Out::Send(bytes) | Out::Received(bytes) => bytes.capacity(),

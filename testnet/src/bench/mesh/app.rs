@@ -49,7 +49,7 @@ impl Phone {
         Ok(self.get("/v1/alerts")?["as_of"].as_u64())
     }
 
-    /// Makes the connection that is due every half hour.
+    /// Triggers the half-hourly background sync and waits for it to finish, polling `meanwhile`.
     pub(super) fn sync(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
         let before = self.alerts_as_of()?;
         self.call("/app/sync", json!({}))?;
@@ -71,7 +71,7 @@ impl Phone {
         Ok(self.call("/v1/requests", json!({ "amount_minor": minor }))?["uri"].take())
     }
 
-    /// Returns the payment's route.
+    /// Pays a request. Returns the API path of the payment.
     pub(super) fn pay(&self, request: &Value) -> Result<String> {
         let payment = self.call("/v1/payments", json!({ "uri": request }))?;
         Ok(format!("/v1/payments/{}", payment["id"].as_str().context("a payment has an id")?))

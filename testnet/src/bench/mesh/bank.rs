@@ -1,4 +1,5 @@
-//! A seeded gateway. It runs in this process, because only there can its clock be advanced.
+//! A gateway with pre-populated customers. Runs in-process, because only then can its clock be
+//! advanced.
 
 use super::meter::Meter;
 use super::{LIMIT_MINOR, customers, until};
@@ -18,7 +19,7 @@ use tokio::runtime::Runtime;
 pub(super) struct Bank {
     pub(super) staff: Client,
     pub(super) public: SocketAddr,
-    /// The proxy at the bank's public URL, which only the app uses.
+    /// The byte-counting proxy at the bank's public URL. Only the Android app uses it.
     pub(super) origin: Meter,
     _runtime: Runtime,
     pub(super) dir: TempDir,

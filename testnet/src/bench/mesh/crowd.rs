@@ -1,4 +1,5 @@
-//! Phones that are connected to a gateway process, and what their payments and sessions cost it.
+//! Load generator: connects many phones to a gateway process, and measures the cost of their
+//! payments and sync sessions.
 
 mod phone;
 
@@ -18,12 +19,12 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// One in so many phones is between connecting and its first limit at once. All share one thread, and
-/// a gateway hangs up on those that wait too long for it.
+/// At most one in this many phones is connecting (waiting for its first offline limit) at a time.
+/// All phones share one thread, and the gateway drops connections that respond too slowly.
 const CONNECTING_ONE_IN: usize = 150;
 
-/// Creates a bank, and writes its customers into the stopped gateway's books. The first `count` get
-/// a device.
+/// Creates a bank, and writes its customers into the stopped gateway's journal. Returns devices for
+/// the first `count` customers.
 pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Result<Vec<Device>> {
     let (mut gateway, address) = counter::open(dir, home)?;
     let shown = counter::Connection::open(address)?.get("/v1/bank", "")?;
@@ -32,7 +33,7 @@ pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Resu
     for number in 0..count {
         let mut device = Device::new(&format!("Phone {number}"))?;
         let (bank, origin) = (serde_json::from_slice(&shown)?, format!("http://{address}"));
-        // No bank reads this invitation.
+        // A dummy invitation: the join request is never sent to the bank.
         let invitation = Some("a".repeat(26));
         let join = device.call(CallKind::Join { bank, origin, invitation }, &[])?;
         let field = |name| join[name].as_str().context("a join request has keys");
@@ -49,17 +50,17 @@ pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Resu
 #[derive(Clone, Copy)]
 pub(super) enum Offer {
     Nothing,
-    /// Every phone pays again as soon as it has its outcome.
+    /// Every phone pays again as soon as its previous payment has settled.
     Peak,
-    /// Payments are due at even intervals, and their latency counts from then.
+    /// Payments are scheduled at a fixed rate. Latency is measured from the scheduled time.
     PerSecond(u64),
-    /// Every phone connects again as soon as its session has ended, and pays nothing.
+    /// Every phone reconnects as soon as its sync session ends, and makes no payments.
     Sessions,
 }
 
-/// The figures of one phase, including the wait for its last outcomes.
+/// Results of one load phase, including the wait for its last operations to finish.
 pub(super) struct Phase {
-    /// Payments or sessions.
+    /// Number of payments or sync sessions.
     pub(super) count: u64,
     pub(super) per_s: u64,
     pub(super) p50_ms: u64,
@@ -68,7 +69,7 @@ pub(super) struct Phase {
     pub(super) phones_cpu: Duration,
 }
 
-/// The connected phones. Each pays the wall code of the next one.
+/// The connected phones. Each pays the next one's wall code (a reusable payment request).
 pub(super) struct Crowd {
     orders: Vec<mpsc::Sender<Order>>,
     wall_codes: Vec<Value>,
@@ -83,7 +84,7 @@ impl Crowd {
         address: SocketAddr,
         gateway_pid: u32,
     ) -> Result<Self> {
-        // A phone has at most one unread event and one error.
+        // Capacity for one unread event and one error per phone, the most there can be.
         let (report, events) = mpsc::channel(2 * devices.len());
         let wall_codes = vec![Value::Null; devices.len()];
         let mut crowd = Self { orders: Vec::new(), wall_codes, events, address, gateway_pid };
@@ -149,7 +150,7 @@ impl Crowd {
                     Offer::Sessions => Order::Sync(self.address),
                     _ => self.payment(phone, begun + due),
                 };
-                // A phone that has ended has reported why.
+                // Ignore send errors: a phone task that has exited has already reported why.
                 drop(self.orders[phone].try_send(order));
                 sent += 1;
             } else if let Some(Event::Done { phone, latency }) =
@@ -172,7 +173,7 @@ impl Crowd {
     }
 }
 
-/// Returns a process's user and system time.
+/// Returns a process's user plus system CPU time.
 fn cpu_time(pid: u32) -> Result<Duration> {
     const TICK_MS: u64 = 10;
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;

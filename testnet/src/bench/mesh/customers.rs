@@ -1,5 +1,6 @@
-//! The bank's other customers. All have a phone with a limit, and a tenth of the phones are frozen
-//! each year. The first customers are the active ones, and freezes are taken from the last.
+//! Scripted background customers for the mesh benchmark. Each has a phone with an offline limit,
+//! and a tenth of the phones are frozen (blocked) each year. The lowest-numbered customers make
+//! payments, and the highest-numbered ones are frozen.
 
 use super::bank::Bank;
 use super::{LIMIT_MINOR, SLOTS_PER_DAY, SLOTS_PER_PAYMENT};
@@ -17,12 +18,13 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 const EXPIRY_DAYS: u32 = 3;
-/// A freeze is live until its author's grant has expired and its claims have ended.
+/// Days for which a freeze must be broadcast: until the phone's spending grant and its claim period
+/// have expired.
 const ALERT_DAYS: u32 = EXPIRY_DAYS + 7;
-/// Days after which all phones would have been frozen.
+/// Days until every phone would be frozen, at a tenth per year.
 const PHONE_DAYS: u32 = 3_650;
 
-/// Phones that were frozen during the past year and whose limits have lapsed.
+/// Returns the number of phones frozen during the past year whose limits have expired.
 pub(super) fn frozen_long_ago(customers: u32) -> u32 {
     customers / 10
 }
@@ -31,7 +33,7 @@ pub(super) fn frozen_recently(customers: u32) -> u32 {
     (customers * ALERT_DAYS).div_ceil(PHONE_DAYS)
 }
 
-/// Whether a gateway's status shows all that [`history`] has seeded.
+/// Returns whether a gateway's status includes all the records seeded by [`history`].
 pub(super) fn are_published(status: &Value, customers: u32) -> bool {
     let (live, frozen) =
         (frozen_recently(customers), status["frozen"].as_array().map_or(0, Vec::len));
@@ -40,7 +42,7 @@ pub(super) fn are_published(status: &Value, customers: u32) -> bool {
         && status["mesh"]["alerts"] == live
 }
 
-/// Funds a customer's account, and enrols a phone.
+/// Returns the bank inputs that fund a customer's account and enrol their phone.
 pub(super) fn enrolment(number: u32, key: PublicKey, sealing: SealingKey) -> [Input; 2] {
     let (customer, currency) = (customer(number), rupees());
     let fund = Operation {
@@ -58,7 +60,8 @@ pub(super) fn limit(author: PublicKey) -> Input {
     Input::IssueGrant { author, terms }
 }
 
-/// Enrols one of a bank's customers, and freezes the phone if that is its share.
+/// Returns the bank inputs that enrol customer `number` and, depending on the number, grant a limit
+/// and freeze the phone.
 pub(super) fn history(customers: u32, number: u32) -> impl Iterator<Item = Input> {
     let seed = counter::seed(number as usize);
     let key = SecretKey::from_seed(&seed).public();
@@ -71,16 +74,16 @@ pub(super) fn history(customers: u32, number: u32) -> impl Iterator<Item = Input
         .chain(is_frozen.then_some(Input::Freeze { author: key, reason: FreezeReason::Lost }))
 }
 
-/// Fills the stopped gateway's books.
+/// Writes the customers into the stopped gateway's journal.
 pub(super) fn seed(home: &Path, customers: u32) -> Result<()> {
     fill_with(home, customers, |_, _| (0..customers).flat_map(move |it| history(customers, it)))
 }
 
 pub(super) struct Customers {
     count: u32,
-    /// Each with the serial of its newest grant.
+    /// The paying customers, each with the serial number of their newest spending grant.
     active: Vec<(Person, u16)>,
-    /// Phones frozen since the start.
+    /// Number of phones frozen since the run started.
     frozen: u32,
 }
 
@@ -100,7 +103,7 @@ impl Customers {
         (frozen_recently(self.count) + self.frozen).into()
     }
 
-    /// Does what is due in one half hour.
+    /// Performs the freezes, payments and renewals scheduled for one half-hour slot.
     pub(super) fn act(&mut self, bank: &Bank, slot: u32) -> Result<()> {
         while self.frozen < (self.count * (slot + 1)).div_ceil(PHONE_DAYS * SLOTS_PER_DAY) {
             let earlier = frozen_long_ago(self.count) + frozen_recently(self.count) + self.frozen;

@@ -1,4 +1,4 @@
-//! The web wallet's device, which browsers run as WebAssembly, without its worker's network.
+//! Runs the web wallet's core (WebAssembly in a browser) natively, without the worker's networking.
 
 use anyhow::{Context, Result, bail};
 use hundi_browser::call::{Call, CallKind};
@@ -10,14 +10,14 @@ pub(super) struct Device {
     phone: Phone,
     name: String,
     calls: u64,
-    /// Frames for the bank, which the owner sends.
+    /// Outgoing frames, which the caller must send to the bank.
     pub(super) outbox: Vec<Vec<u8>>,
     /// When the device next needs a tick, in Unix milliseconds.
     pub(super) wake_ms: Option<u64>,
 }
 
 impl Device {
-    /// Opens an empty device. Its keys and randomness follow from its name.
+    /// Creates an empty device. Its keys and randomness are derived from `name`.
     pub(super) fn new(name: &str) -> Result<Self> {
         let (phone, name) = (Phone::default(), name.to_owned());
         let mut device = Self { phone, name, calls: 0, outbox: Vec::new(), wake_ms: None };
@@ -40,7 +40,7 @@ impl Device {
         self.call(CallKind::Ask { path: path.to_owned(), body }, &[])
     }
 
-    /// Signs a payment. Returns its route.
+    /// Signs a payment. Returns the API path of the payment.
     pub(super) fn pay(&mut self, order: Value) -> Result<String> {
         let payment = self.ask("/v1/payments", Some(order))?;
         Ok(format!("/v1/payments/{}", payment["id"].as_str().context("a payment has an id")?))

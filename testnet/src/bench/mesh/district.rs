@@ -1,4 +1,4 @@
-//! Payees' losses in a simulated district, with villages and with full replication.
+//! Compares payees' losses in a simulated district under per-village and full replication.
 
 use crate::bench::releases::summarise;
 use crate::sim::district::{VILLAGES, run_day, run_travelling_cheat};
@@ -15,7 +15,7 @@ const MIXES: [(&str, Releases); 3] = [
     ("villages", Releases::CURRENT.with_villages()),
 ];
 const SEEDS: u64 = 2;
-/// Villages in which a passenger stops while the cheat travels to the next one.
+/// Number of villages that a passenger visits while the double spender travels to the next village.
 const STOPS: u32 = 2;
 
 pub(super) fn run(progress: &Progress, expectations: &mut Expectations) -> Result<Value> {

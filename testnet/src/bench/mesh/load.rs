@@ -1,5 +1,5 @@
-//! The throughput and latency of the path that real payments take. Connected wallets sign, send
-//! over WebSockets to a gateway process, and wait for its outcome. Payees are notified too.
+//! Measures end-to-end payment throughput and latency. Connected wallets sign payments, send them
+//! over WebSockets to a gateway process, and wait for settlement. Payees are notified too.
 
 use super::crowd::{Crowd, Offer, enrol};
 use crate::bench::counter::{self, hundredths};
@@ -14,10 +14,10 @@ use std::time::Duration;
 const RATIO_PERCENT_MIN: u64 = 50;
 const P95_MS_MAX: u64 = 1_200;
 
-/// Open files that a process needs besides its sockets.
+/// File descriptors that a process needs in addition to its sockets.
 const SPARE_FILES: u64 = 256;
 
-/// Measures with `count` phones, in phases of `lasts`. Returns the facts.
+/// Runs the load case with `count` phones and phases of `duration`. Returns the results as JSON.
 pub(super) fn run(
     count: u32,
     lasts: Duration,

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
-/// Its threads end with the program.
+/// A byte-counting TCP proxy. Its threads run until the process exits.
 #[derive(Clone)]
 pub(super) struct Meter {
     pub(super) address: SocketAddr,
-    /// Bytes to the server and from it.
+    /// Byte counts: to the server, and from the server.
     counts: [Arc<AtomicU64>; 2],
 }
 
@@ -22,7 +22,7 @@ impl Meter {
         let proxy = meter.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
-                // A client learns of a failure from the closed connection.
+                // Ignore errors: the client sees them as a closed connection.
                 let _result = proxy.forward(&client, server);
             }
         });

@@ -1,6 +1,6 @@
-//! Checks that a gateway's CPU time per payment and per idle session does not grow with its bank,
-//! and times its restart. A small and a large bank run side by side and are measured in turn, so that
-//! a machine whose speed varies affects both alike.
+//! Checks that a gateway's CPU time per payment and per idle sync session does not grow with the
+//! number of customers, and times its restart. A small and a large bank are measured alternately,
+//! so that drift in machine speed affects both equally.
 
 use super::crowd::{Crowd, Offer, enrol};
 use super::{customers, until};
@@ -16,14 +16,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Connected phones of each bank. Each verifies all live alerts, so many more would take long.
+/// Number of phones connected to each bank. Kept low because each phone verifies every active
+/// freeze alert.
 const PHONES: u32 = 200;
 const ROUNDS: u32 = 3;
 const GROWTH_PERCENT_MAX: u64 = 150;
-/// The time within which a gateway must take over from another.
+/// Maximum restart time, in milliseconds: the deadline for a gateway failover.
 const RESTART_MS_MAX: u64 = 30_000;
 
-/// Measures a bank of `customers` against one of a hundredth, in phases of `lasts`.
+/// Compares a bank of `customers` with one a hundredth its size, in phases of `duration`.
 pub(super) fn run(
     customers: u32,
     lasts: Duration,
@@ -84,7 +85,7 @@ fn start(dir: &TempDir) -> Result<(Process, SocketAddr)> {
     counter::start(&Binaries::find()?.gateway, dir.path(), &dir.path().join("bank"))
 }
 
-/// Waits until the gateway's node has the seeded records.
+/// Waits until the gateway has published the seeded records to its mesh node.
 fn await_records(gateway: &Process, size: u32) -> Result<()> {
     let staff = gateway.client().patient();
     until("the gateway has published its records", || {

@@ -1,5 +1,5 @@
-//! A phone's storage and radio traffic after two weeks in a village. A real bank decides scripted
-//! payments. Their records reach the phone from a neighbour, in real sessions.
+//! Measures a phone's storage and radio traffic after two weeks in a village. A real bank settles
+//! scripted payments, and the phone receives the records from a neighbour in real sync sessions.
 
 mod node;
 
@@ -22,19 +22,21 @@ use hundi_people::{BANK, Payee, Person, START};
 use node::{LINK, Node};
 use serde_json::{Value, json};
 
-/// Villagers, and the most bytes that their records may take.
+/// Village sizes, each with the maximum bytes of records that one phone may store.
 const TARGETS: [(usize, u64); 2] = [(200, 3_000_000), (2_000, 20_000_000)];
 const DAYS: usize = 14;
-/// The phone meets its neighbour twice in each: before the bank's answers, and after them.
+/// Time slots per day. The phone syncs with its neighbour twice per slot: before and after the bank
+/// responds.
 const SLOTS_PER_DAY: usize = 8;
 const SLOT_S: u64 = 86_400 / SLOTS_PER_DAY as u64;
-/// Everybody pays, and so renews, twice a day.
+/// Time slots between a villager's payments: each pays, and so renews the offline limit, twice a
+/// day.
 const SLOTS_PER_PAYMENT: usize = SLOTS_PER_DAY / 2;
-/// A tenth of a million phones are frozen each year.
+/// Phones frozen per day across the bank: a tenth of a million phones per year.
 const FREEZES_PER_DAY: usize = 274;
-/// One traveller a day pays in the village for so many villagers.
+/// Number of villagers for each visitor who pays in the village per day.
 const VILLAGERS_PER_TRAVELLER: usize = 20;
-/// Seconds of one meeting, in which several sessions fit.
+/// Duration of one contact, in seconds. Long enough for several sync sessions.
 const CONTACT_S: u64 = 300;
 
 pub(super) fn run(progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
@@ -53,7 +55,7 @@ struct Village {
     keys: Keys,
     customers: u32,
     now: u64,
-    /// Each with the serial of its newest grant.
+    /// The villagers, each with the serial number of their newest spending grant.
     villagers: Vec<(Person, u16)>,
     neighbour: Node,
     phone: Node,
@@ -108,7 +110,7 @@ impl Village {
         }))
     }
 
-    /// Has the bank decide, and gives its records to the neighbour.
+    /// Passes an input to the bank, and publishes the resulting records on the neighbour's node.
     fn decide(&mut self, input: Input) -> Result<()> {
         let records = self.decide_elsewhere(input)?;
         self.neighbour.publish(self.now, &records);
@@ -124,7 +126,8 @@ impl Village {
         Ok(outputs.records)
     }
 
-    /// Enrols a customer with a limit. An alert, unlike an offer, comes without the enrolment grant.
+    /// Enrols a customer with an offline limit. With `is_alert`, the enrolment grant is not
+    /// published in the village, because a freeze alert, unlike a payment, travels without it.
     fn enrol(&mut self, is_alert: bool) -> Result<Person> {
         let (number, network) = (self.customers, self.bank.network().id());
         self.customers += 1;
@@ -137,7 +140,7 @@ impl Village {
         self.decide(limit(person.author.key)).map(|()| person)
     }
 
-    /// Freezes phones elsewhere, and lets new travellers pay.
+    /// Freezes the day's share of phones outside the village, and makes new visitors pay in it.
     fn begin_day(&mut self) -> Result<()> {
         for _ in 0..FREEZES_PER_DAY {
             let author = self.enrol(true)?.author.key;
@@ -152,7 +155,8 @@ impl Village {
         self.submit(items)
     }
 
-    /// A share of the villagers pays a whole limit to a neighbour, and renews it.
+    /// Makes the villagers due in this slot pay their whole limit to a neighbour, and renews the
+    /// limits.
     fn trade(&mut self, slot: usize) -> Result<()> {
         let count = self.villagers.len();
         let (due, mut items) =
@@ -176,14 +180,14 @@ impl Village {
         Ok(())
     }
 
-    /// Spreads items in the village, and then carries them to the bank.
+    /// Publishes items in the village, then submits them to the bank.
     fn submit(&mut self, items: Vec<Vec<u8>>) -> Result<()> {
         self.neighbour.publish(self.now, &items);
         self.meet();
         items.chunks(1_024).try_for_each(|items| self.decide(Input::Submit { items: items.into() }))
     }
 
-    /// Links the phone and its neighbour until their sessions have nothing more to say.
+    /// Connects the phone to its neighbour and exchanges messages until both are idle.
     fn meet(&mut self) {
         let Self { phone, neighbour, now, .. } = self;
         let handshake_hash = blake3::hash(&phone.calls.to_le_bytes()).into();

@@ -1,4 +1,4 @@
-//! Plays the web wallet's worker: it makes the same requests and carries the same frames.
+//! Emulates the web wallet's worker, with the same HTTP requests and WebSocket frames.
 
 use super::bank::Bank;
 use super::device::Device;
@@ -66,7 +66,7 @@ impl Wallet {
         self.call(CallKind::Clock { bank_ms }, &[]).map(|_| bank)
     }
 
-    /// Connects, and returns once a session has brought a newer list of alerts.
+    /// Connects, and waits until a sync session has refreshed the list of freeze alerts.
     pub(super) fn connect(&mut self) -> Result<()> {
         self.sync_clock()?;
         let stream = TcpStream::connect(self.proxy)?;
@@ -82,7 +82,7 @@ impl Wallet {
         })
     }
 
-    /// Handles the frames that have arrived, and the timer if it is due.
+    /// Handles all received frames, and fires the timer if it is due.
     pub(super) fn serve(&mut self) -> Result<()> {
         while let Some(socket) = &mut self.socket {
             match ignore_would_block(socket.read())? {
@@ -107,7 +107,7 @@ impl Wallet {
         Ok(self.ask("/v1/requests", Some(json!({ "amount_minor": minor })))?["uri"].take())
     }
 
-    /// Returns the payment's route.
+    /// Pays a request. Returns the API path of the payment.
     pub(super) fn pay(&mut self, request: &Value) -> Result<String> {
         let payment = self.device.pay(json!({ "uri": request }));
         self.flush().and(payment)
@@ -130,7 +130,7 @@ impl Wallet {
     }
 }
 
-/// A frame that cannot be sent yet stays queued, and the next read flushes it.
+/// Maps `WouldBlock` to `None`. An unsent frame stays queued, and the next read flushes it.
 fn ignore_would_block<T>(result: tungstenite::Result<T>) -> Result<Option<T>> {
     match result {
         Err(tungstenite::Error::Io(error)) if error.kind() == ErrorKind::WouldBlock => Ok(None),

@@ -1,4 +1,5 @@
-//! Fills a stopped gateway's journal and register through the library: real decisions, in large units of work.
+//! Populates a stopped gateway's journal and customer database by running the real bank logic
+//! in-process, in large batches.
 
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result};
@@ -17,9 +18,9 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_node::home::Home;
 use std::path::Path;
 
-/// Inputs in one unit of work.
+/// Number of inputs per atomic commit.
 const BATCH: usize = 50_000;
-/// One hold in so many is a redeemed sheet of vouchers. The others are captured payments.
+/// One in this many escrow holds is a redeemed voucher batch. The rest are captured payments.
 const SHEET_EVERY: u32 = 10;
 
 pub(in super::super) fn id(context: &str, number: u32) -> [u8; 16] {
@@ -31,7 +32,7 @@ pub(in super::super) fn customer(number: u32) -> CustomerId {
     CustomerId(id("customer", number))
 }
 
-/// Opens the accounts, and passes one sum from each to the next through a hold.
+/// Opens the accounts, and passes one amount from each account to the next through an escrow hold.
 pub(super) fn fill(dir: &Path, customers: u32) -> Result<()> {
     let (amount, currency) = (Amount::new(100)?, Currency::new("INR")?);
     let fund = Operation {
@@ -48,7 +49,8 @@ pub(super) fn fill(dir: &Path, customers: u32) -> Result<()> {
     })
 }
 
-/// Opens the accounts, then decides further inputs, which get the bank's sealing key and the time.
+/// Opens the accounts, then applies the inputs returned by `more`, which receives the bank's
+/// encryption key and the current time.
 pub(in super::super) fn fill_with<I: Iterator<Item = Input>>(
     dir: &Path,
     customers: u32,
@@ -64,7 +66,7 @@ pub(in super::super) fn fill_with<I: Iterator<Item = Input>>(
     )?;
     let (mut bank, mut tally) = load(&journal, &network, loaded.number)?;
     bank.turn_page().map_or(Ok(()), |page| journal.archive(&page))?;
-    // All references are new. Without an archive, the bank does not search the disk for each.
+    // Detach the bank from its archive to skip the on-disk duplicate check. All references are new.
     let detached =
         Bank::restore(network, Profile::default(), &bank.snapshot(), EventHistory::default());
     let mut bank = detached.context("a bank reads its own snapshot")?;
@@ -87,7 +89,7 @@ pub(in super::super) fn fill_with<I: Iterator<Item = Input>>(
         journal.begin(bank.events())?;
         let mut unit = Unit::default();
         for input in inputs.by_ref().take(BATCH) {
-            // None of these inputs draws anything.
+            // Zero entropy is fine: none of these inputs uses randomness.
             let outputs = bank.decide(now, [0; 32], input, &loaded.keys)?;
             unit.events.extend(outputs.events);
             unit.records.extend(outputs.records);

@@ -7,8 +7,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-/// Microseconds of CPU time that each process uses from now on. A process's own counter ticks only every 10 ms, so this samples
-/// its threads, which come and go.
+/// Returns the CPU time that each process uses during `duration`, in microseconds. The per-process
+/// counter has only 10 ms resolution, so this polls the per-thread counters, often enough to
+/// include short-lived threads.
 pub(super) fn cpu_us(pids: [u32; 2], lasts: Duration) -> Result<[u64; 2]> {
     let (begun, first) = (Instant::now(), [threads_ns(pids[0])?, threads_ns(pids[1])?]);
     let mut last = first.clone();
@@ -34,7 +35,7 @@ fn threads_ns(pid: u32) -> Result<BTreeMap<PathBuf, u64>> {
     Ok(threads)
 }
 
-/// The most resident memory that a process adds during `work`, in kilobytes.
+/// Returns the peak increase in a process's resident memory during `work`, in kilobytes.
 pub(super) fn added_peak_kb(
     process: &Process,
     work: impl FnOnce() -> Result<()> + Send,

@@ -1,9 +1,9 @@
-//! What the machine can do at most: how many signatures all cores verify in a second, singly and in
-//! batches, of the same entries that the bank then settles; and how often in a second a disk says
-//! that four more kilobytes are durable.
+//! Measures the hardware limits on settlement: signature verifications per second on all cores,
+//! singly and in batches, and 4 KiB appends with fsync per second. Uses the same payments that the
+//! bank then settles.
 //!
-//! It is measured in rounds, in turns with the rest of the bench: machines are not equally fast at
-//! different times.
+//! The measurement is repeated between the other benchmark cases, because the machine's speed
+//! drifts.
 
 use super::world::{Claim, World};
 use crate::bench::measure::thread_ns;
@@ -17,31 +17,31 @@ use std::sync::Barrier;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-/// Signatures of one batch.
+/// Batch sizes to try, in signatures.
 const BATCHES: [usize; 5] = [512, 1_024, 2_048, 4_096, 8_192];
-/// Entries that a round verifies singly.
+/// Number of signatures verified one at a time in each round.
 const SINGLES: usize = 4_096;
-/// Entries that it verifies in batches of each size.
+/// Number of signatures verified at each batch size in each round.
 const BATCHED: usize = 16_384;
-/// Entries that a thread takes at once to verify them singly.
+/// Number of signatures that a thread takes at a time for unbatched verification.
 const SINGLES_AT_ONCE: usize = 64;
-/// How often they are verified to see how fast the machine is just now.
+/// Number of attempts when measuring the machine's current speed.
 const TIMES: usize = 3;
-/// Bytes of one append.
+/// Size of one append, in bytes.
 const APPEND_BYTES: usize = 4_096;
-/// How long a round appends.
+/// Duration of the append measurement in each round.
 const APPEND_TIME: Duration = Duration::from_millis(400);
 
-/// Verifications by all cores together.
+/// Signature verification speed of all cores combined.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rate {
-    /// In a second.
+    /// Verifications per second.
     pub per_s: u64,
-    /// Processor time of each, nanoseconds.
+    /// CPU time per verification, in nanoseconds.
     pub cpu_ns: u64,
 }
 
-/// One round.
+/// One sample of the hardware limits.
 #[derive(Clone, Debug)]
 pub struct Round {
     single: Rate,
@@ -50,10 +50,10 @@ pub struct Round {
 }
 
 impl Round {
-    /// Verifies and appends; `dir` is on the disk that the engine uses.
+    /// Measures verification and fsync rates. `dir` must be on the disk that the engine uses.
     ///
     /// # Errors
-    /// When a signature does not hold, or the disk refuses.
+    /// Fails on an invalid signature or an I/O error.
     pub fn measure(world: &World, dir: &Path) -> Result<Self> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let claims = claims(world);
@@ -62,7 +62,7 @@ impl Round {
         let single = on_all_cores(cores, &parts, |part| {
             part.iter().all(|(key, id, signature)| verify(key, id, signature).is_ok())
         })?;
-        // Every core has a batch at least, however few entries there are.
+        // Limit the batch size so that every core gets at least one batch.
         let largest = (claims.len() / cores).max(1);
         let sizes = BATCHES.into_iter().filter(|size| *size <= largest);
         let sizes = if largest < BATCHES[0] { vec![largest] } else { sizes.collect() };
@@ -74,11 +74,11 @@ impl Round {
     }
 }
 
-/// Signatures that all cores verify in a second, in one batch each: how fast the machine is just now. The
-/// best of a few times, for whatever else runs only slows it down.
+/// Measures the machine's current speed as signatures verified per second, with one batch per core.
+/// Returns the best of several attempts, because interference can only slow it down.
 ///
 /// # Errors
-/// When a signature does not hold.
+/// Fails on an invalid signature.
 pub(super) fn verified_per_s(world: &World) -> Result<u64> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let claims = claims(world);
@@ -87,14 +87,15 @@ pub(super) fn verified_per_s(world: &World) -> Result<u64> {
     times.try_fold(0, |best, per_s: Result<u64>| Ok(best.max(per_s?)))
 }
 
-/// What a round verifies.
+/// Returns the signatures to verify, skipping the warm-up payments.
 fn claims(world: &World) -> &[Claim] {
     let (_, claims) = world.claims.split_at(world.authors.len());
     &claims[..claims.len().min(BATCHED)]
 }
 
 fn in_batches(cores: usize, claims: &[Claim], size: usize) -> Result<Rate> {
-    // The engine sorts as well: the equation shares work between signatures of one key.
+    // Sort by key, as the engine does: batch verification shares work between signatures of one
+    // key.
     let sorted = |part: &[Claim]| {
         let mut part = part.to_vec();
         part.sort_unstable_by_key(|(key, ..)| *key);
@@ -105,7 +106,7 @@ fn in_batches(cores: usize, claims: &[Claim], size: usize) -> Result<Rate> {
     on_all_cores(cores, &parts, |part| verify_batch(part, [7; 32]).is_ok())
 }
 
-/// Has threads, one on each core, take parts until there are none.
+/// Verifies `parts` on one thread per core, and returns the combined rate.
 fn on_all_cores(
     cores: usize,
     parts: &[&[Claim]],
@@ -137,7 +138,7 @@ fn on_all_cores(
     Ok(Rate { per_s: u64::try_from(per_s)?, cpu_ns: cpu_ns / count.max(1) })
 }
 
-/// Durable appends in a second.
+/// Measures appends with fsync per second.
 fn appends(dir: &Path) -> Result<u64> {
     let path = dir.join("appended");
     let mut file = File::create(&path).with_context(|| format!("cannot make {path:?}"))?;
@@ -153,23 +154,23 @@ fn appends(dir: &Path) -> Result<u64> {
     Ok(u64::try_from(per_s)?)
 }
 
-/// The middle of all rounds.
+/// Hardware limits, as medians over all rounds.
 #[derive(Clone, Copy, Debug)]
 pub struct Ceiling {
-    /// Rounds.
+    /// Number of rounds measured.
     pub rounds: u64,
-    /// One signature after the other.
+    /// Rate of unbatched signature verification.
     pub single: Rate,
-    /// In batches of the size that was fastest.
+    /// Rate of batch verification at the fastest batch size.
     pub batched: Rate,
-    /// That size.
+    /// The fastest batch size.
     pub batch: u64,
-    /// Durable appends in a second.
+    /// Appends with fsync per second.
     pub fsync_per_s: u64,
 }
 
 impl Ceiling {
-    /// Of these rounds; none of none.
+    /// Computes the medians. Returns `None` if `rounds` is empty.
     pub fn of(rounds: &[Round]) -> Option<Self> {
         let rate = |pick: &dyn Fn(&Round) -> Rate| Rate {
             per_s: middle(rounds.iter().map(|round| pick(round).per_s)),

@@ -1,6 +1,6 @@
-//! The embedded engine as a gateway runs it: the bank's own thread over its own store, behind the
-//! handle that the gateway's HTTP interface and mesh intake use. What it publishes is taken and
-//! dropped, so that the figures are the bank's and not a mesh node's.
+//! Runs the embedded settlement engine as a gateway does: the bank thread and its store, behind the
+//! handle used by the HTTP API and the mesh. Published records are discarded, so that the results
+//! exclude the cost of a mesh node.
 
 use super::world::{World, secrets};
 use crate::heap::PeakAlloc;
@@ -24,58 +24,58 @@ use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-/// Batches of records that wait for whoever publishes them, as in a gateway.
+/// Capacity of the queue of record batches awaiting publication, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
 
-/// Until the next look whether everything is told: longer than the bank waits for the next request.
+/// Polling interval for pending checkpoints. Longer than the bank's wait for the next request.
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
 
-/// For how long the memory in use does not change when an engine has nothing to do: many times as long as
-/// a disk takes for anything.
+/// Time for which heap usage must stay constant before the engine counts as idle. Much longer than
+/// any disk operation.
 const AT_REST: Duration = Duration::from_millis(250);
 
-/// An engine that runs.
+/// A running settlement engine.
 #[derive(Debug)]
 pub(super) struct Engine {
-    /// Where requests go.
+    /// Handle for sending requests to the bank thread.
     pub(super) bank: BankHandle,
-    /// What its tasks and its clients run on. Behind `bank`, so that who is interrupted waits for no bank
-    /// that still has a client.
+    /// Runtime for the engine's tasks and clients. Must be dropped after `bank`, or shutdown would
+    /// wait for a bank thread that still has a client.
     pub(super) runtime: Runtime,
-    /// Whose payments it takes.
+    /// ID of the network whose payments the engine accepts.
     pub(super) network: NetworkId,
     task: JoinHandle<Result<(), BankTaskError>>,
-    /// Whether it signs checkpoints.
+    /// Whether the engine signs checkpoints (the bank's statements of payment outcomes).
     signs: bool,
     dir: TempDir,
-    /// What the bench itself holds.
+    /// Heap bytes held by the benchmark itself, which are excluded from the engine's memory.
     bytes_beside: Cell<usize>,
 }
 
-/// What an engine left behind, as opening its store again shows it.
+/// Results of reopening and auditing a stopped engine's store.
 #[derive(Clone, Debug)]
 pub(super) struct Ended {
-    /// Payments that are settled in the store.
+    /// Number of settled payments in the store.
     pub(super) settled: u64,
-    /// Events in the store.
+    /// Number of journal events in the store.
     pub(super) events: u64,
-    /// Opening the store and reading its events, milliseconds.
+    /// Time to open the store, in milliseconds.
     pub(super) open_ms: u64,
-    /// Bringing a bank to where they end, milliseconds.
+    /// Time to rebuild the bank's state from the journal, in milliseconds.
     pub(super) replay_ms: u64,
-    /// What the audit found.
+    /// Problems found by the audit.
     pub(super) findings: Vec<String>,
 }
 
 impl Engine {
-    /// Starts the world's bank with a store of its own below `dir`, on a disk that has nothing left to
-    /// write. Unless it `signs`, no checkpoint ever tells of what it decides.
+    /// Flushes the file system, then starts the bank on a fresh copy of its store under `dir`. The
+    /// bank signs checkpoints only if `signs` is set.
     ///
     /// # Errors
-    /// When the directory cannot be used.
+    /// Fails if the directory cannot be used.
     pub(super) fn start(world: &World, dir: &Path, signs: bool) -> Result<Self> {
-        // What others wrote minutes ago would be written all at once in the middle of it: after a build
-        // that is half a second in which nothing becomes durable.
+        // Flush other processes' dirty pages first. After a build, their writeback could otherwise
+        // stall fsync for half a second during the measurement.
         File::open(dir)
             .and_then(|dir| Ok(syncfs(dir)?))
             .with_context(|| format!("cannot sync {dir:?}"))?;
@@ -100,16 +100,16 @@ impl Engine {
         Ok(Self { runtime, bank, network, task, signs, dir, bytes_beside: Cell::new(bytes_before) })
     }
 
-    /// The most memory since it was started, or since the last call, bytes; without what the bench
-    /// itself held before.
+    /// Returns and resets the engine's peak heap usage, in bytes, excluding the benchmark's own
+    /// memory.
     pub(super) fn take_peak_bytes(&self) -> u64 {
         let peak = PeakAlloc.peak_usage().saturating_sub(self.bytes_beside.get());
         PeakAlloc.reset_peak_usage();
         peak as u64
     }
 
-    /// Does something that is the bench's own business when the engine has nothing to do, not even to
-    /// archive what it has answered: what it leaves in memory, or takes away, is not the engine's.
+    /// Waits until the engine is idle, archiving included, then runs `work`. Memory that `work`
+    /// allocates or frees is attributed to the benchmark instead of the engine.
     pub(super) fn beside<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut before = PeakAlloc.current_usage();
         loop {
@@ -126,10 +126,11 @@ impl Engine {
         done
     }
 
-    /// Waits until checkpoints tell of everything that was answered, if it signs any.
+    /// Waits until signed checkpoints cover every acknowledged payment. Returns at once if the
+    /// engine does not sign.
     ///
     /// # Errors
-    /// When it stops.
+    /// Fails if the engine has stopped.
     pub(super) async fn told(&self) -> Result<()> {
         while self.signs && self.bank.ask(|bank| bank.checkpoint_due().is_some()).await? {
             tokio::time::sleep(LOOK_AGAIN).await;
@@ -137,10 +138,11 @@ impl Engine {
         Ok(())
     }
 
-    /// Stops it, opens its store again, and audits what is there against the bank that ran.
+    /// Stops the engine, reopens its store, and audits the store against the bank's final in-memory
+    /// state.
     ///
     /// # Errors
-    /// When the bank's thread failed, or the store does not open.
+    /// Fails if the bank thread failed or the store cannot be opened.
     pub(super) fn end(self, world: &World) -> Result<Ended> {
         self.runtime.block_on(self.told())?;
         let Self { runtime, bank, task, dir, .. } = self;

@@ -1,5 +1,5 @@
-//! What the bench of settling has measured, and what must hold of it. Ratios are in thousandths and times in
-//! microseconds inside; they are told as decimals.
+//! Results and targets of the settlement benchmark. Internally, ratios are thousandths and times
+//! are microseconds; the report shows both as decimals.
 
 use super::ceiling::Ceiling;
 use super::engine::Ended;
@@ -34,26 +34,27 @@ const GATEWAY_BOUNDS: [&str; 6] = [
     "computed/own_cores_per_s as estimate on own cores",
     "computed/own_cores_ratio as ratio",
 ];
-/// The least part of the batched ceiling that is to be settled, thousandths.
+/// Minimum settlement throughput, in thousandths of the machine's batch verification rate.
 const RATIO_MIN: u64 = 600;
-/// The most that p99 is to be at half of the most load, microseconds.
+/// Maximum p99 latency at half of peak throughput, in microseconds.
 const HALF_P99_US_MAX: u64 = 50_000;
-/// What a ledger made for postings did with them on such a machine, in a second.
+/// Minimum pre-verified payments per second: the rate of a dedicated ledger database on comparable
+/// hardware.
 const POSTINGS_MIN: u64 = 557_000;
-/// The least part of it that is to be left when one account receives everything, thousandths.
+/// Minimum throughput when one account receives every payment, in thousandths of the normal rate.
 const HOT_MIN: u64 = 800;
-/// The least of the first throughput that is to be left when the books have grown, in parts of what the
-/// machine verified at the time, thousandths: flat, but for noise.
+/// Minimum throughput at the end of the `growth` case, in thousandths of that at the start. Both
+/// are normalised by the machine's speed at the time.
 const GROWTH_MIN: u64 = 900;
-/// The most memory meanwhile, in thousandths of the first.
+/// Maximum memory at the end of the `growth` case, in thousandths of that at the start.
 const GROWTH_MEMORY_MAX: u64 = 1_100;
-/// Parts of it that are compared: a few snapshots are saved in as many.
+/// Number of steps compared at each end of the `growth` case. Enough to include a few snapshots.
 const GROWTH_PARTS: usize = 10;
-/// The most time until all of them are loaded again, milliseconds.
+/// Maximum time to reopen and replay the grown journal, in milliseconds.
 const OPEN_MS_MAX: u64 = 5_000;
-/// A colour for every panel.
+/// Line colours, one per plot panel.
 const COLOURS: [&str; 4] = ["#0b6e4f", "#c8553d", "#588bae", "#d9a441"];
-/// What people are shown of a row.
+/// Columns of the throughput and latency tables.
 const COLUMNS: [&str; 11] = [
     "settled as settled so far",
     "batch as requests of",
@@ -67,7 +68,7 @@ const COLUMNS: [&str; 11] = [
     "p99_ms",
     "peak_mib",
 ];
-/// What they are shown of a profile: microseconds of a payment.
+/// Columns of the profile table, in microseconds per payment.
 const STAGES: [&str; 12] = [
     "batch",
     "payments",
@@ -83,40 +84,41 @@ const STAGES: [&str; 12] = [
     "wait_us as wait for the disk",
 ];
 
-/// What was measured so far.
+/// Accumulated results of the settlement benchmark.
 #[derive(Debug)]
 pub(super) struct Facts {
     seed: u64,
     authors: u32,
     entries: u32,
     ceiling: Option<Ceiling>,
-    /// The engine, by payments of a batch.
+    /// Peak throughput at each batch size.
     pub(super) rows: Vec<Row>,
-    /// One payment at a time.
+    /// Results with a single client that sends one payment at a time.
     pub(super) one_at_a_time: Option<Row>,
-    /// At half of the most load.
+    /// Results at half of peak throughput.
     pub(super) half: Vec<Offered>,
-    /// Payments that were verified and opened before: to many accounts, and all to one.
+    /// Results for already verified and decrypted payments: first to many accounts, then all to
+    /// one.
     pub(super) postings: Vec<Row>,
-    /// Payments settled so far, and the part that led there.
+    /// Steps of the `growth` case, each with the cumulative number of settled payments.
     pub(super) growth: Vec<(u64, Row)>,
-    /// What opening the grown store took.
+    /// Results of reopening the store after the `growth` case.
     pub(super) reopened: Option<Ended>,
-    /// Where the time goes.
+    /// Per-stage time breakdowns.
     pub(super) profiles: Vec<Profile>,
-    /// What the engine does in PostgreSQL.
+    /// Results on PostgreSQL.
     pub(super) shared: Option<Shared>,
     audits: u64,
     findings: Vec<String>,
 }
 
-/// What is left at the end of the growth of what there was at the beginning, thousandths.
+/// Measurements at the end of the `growth` case, in thousandths of those at its start.
 struct Grown {
-    /// Payments in a second, of the middle part.
+    /// Median throughput.
     throughput: u64,
-    /// The same in parts of what the machine verified at the time: it is not equally fast at different times.
+    /// Median throughput, normalised by the machine's verification rate at the time.
     beside_ceiling: u64,
-    /// The most memory.
+    /// Peak memory.
     memory: u64,
 }
 
@@ -140,12 +142,13 @@ impl Facts {
         }
     }
 
-    /// The row with the most payments in a second.
+    /// Returns the row with the highest throughput.
     pub(super) fn best(&self) -> Option<&Row> {
         self.rows.iter().max_by_key(|row| row.per_s())
     }
 
-    /// Notes what an engine left, and whether it is what was answered.
+    /// Records an audit's findings, and checks that the store has exactly `answered` settled
+    /// payments.
     pub(super) fn audited(&mut self, ended: &Ended, answered: u64) {
         self.audits += 1;
         self.findings.extend(ended.findings.iter().cloned());
@@ -155,7 +158,7 @@ impl Facts {
         }
     }
 
-    /// What must hold of all that has run.
+    /// Checks the targets of every case that ran.
     fn expectations(&self) -> Expectations {
         let mut all = Expectations::default();
         if let Some(ratio) = self.best().and_then(|row| self.ratio(row)) {
@@ -206,21 +209,22 @@ impl Facts {
         rows.chain(half).chain(growth)
     }
 
-    /// A row's payments in a second, in thousandths of what was verified in batches right before, or else in
-    /// the whole run.
+    /// Returns a row's throughput in thousandths of the batch verification rate. Uses the rate
+    /// measured just before the row if there is one, otherwise that of the whole run.
     fn ratio(&self, row: &Row) -> Option<u64> {
         let verified_per_s = row.verified_per_s.or(self.ceiling.map(|it| it.batched.per_s));
         (row.per_s() * 1_000).checked_div(verified_per_s?)
     }
 
-    /// Payments without signatures in a second, and how many to one account, in thousandths of it.
+    /// Returns the throughput for pre-verified payments, and the single-account throughput in
+    /// thousandths of it.
     fn postings(&self) -> Option<(u64, u64)> {
         let [spread, hot] = self.postings.as_slice() else { return None };
         Some((spread.per_s(), (hot.per_s() * 1_000).checked_div(spread.per_s())?))
     }
 
-    /// The last parts of the growth beside the first ones. The very first does not count: in it the bank
-    /// meets everybody for the first time.
+    /// Compares the last steps of the `growth` case with the first. Skips the very first step, in
+    /// which the bank's caches are cold.
     fn grown(&self) -> Option<Grown> {
         let (_, parts) = self.growth.split_first()?;
         let several = GROWTH_PARTS.min(parts.len() / 2);
@@ -371,7 +375,7 @@ impl Facts {
         drawing::svg(&panels, &names.into_iter().zip(COLOURS).collect::<Vec<_>>())
     }
 
-    /// One report of all of it, with the ceiling that was measured meanwhile.
+    /// Converts the results and the measured hardware limits into a report.
     pub(super) fn report(mut self, ceiling: Option<Ceiling>, elapsed_ms: u64) -> Report {
         self.ceiling = ceiling;
         let facts = self.to_json();

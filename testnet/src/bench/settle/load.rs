@@ -1,5 +1,6 @@
-//! Load on an engine: clients that hand in a batch, wait until it is durable and answered, and hand
-//! in the next; or submissions that come when they come, whether the last one is answered or not.
+//! Load generators for the settlement engine. In a closed loop, each client waits for its batch to
+//! be acknowledged before sending the next. In an open loop, submissions arrive at random times
+//! regardless of responses.
 
 use super::engine::Engine;
 use crate::bench::bound::{LOG2_BITS, log2};
@@ -19,56 +20,56 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// Submissions without an answer at which the sender of [`open`] gives up: the engine does not
-/// keep up, and no latency says anything any more.
+/// Number of in-flight submissions at which [`open_loop`] stops, because the engine has fallen
+/// behind and latencies are no longer meaningful.
 const UNANSWERED_MAX: usize = 2_048;
-/// Clients of a bank that hand in submissions as large as can be: one is worked on, one waits.
+/// Number of clients that send maximum-size submissions: one being processed, and one queued.
 const PREPARED_CLIENTS: usize = 2;
-/// Clients of a gateway that shares its journal: as many as there are connections at most that do the same
-/// by hand.
+/// Number of clients per gateway when several gateways share a journal.
 const SHARED_CLIENTS: usize = 4;
 /// The natural logarithm of 2 in units of 2⁻²⁰.
 const LN_2: u128 = 726_817;
 
-/// What came of some load.
+/// Throughput, latency and resource usage of one load run.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// Payments of one submission.
+    /// Number of payments per submission.
     pub batch: usize,
-    /// Clients that waited for an answer at once; none where nobody waited.
+    /// Number of concurrent closed-loop clients, or `None` for open-loop load.
     pub clients: Option<usize>,
-    /// Payments that were answered.
+    /// Number of payments that received a response.
     pub payments: u64,
-    /// Those among them that were not answered as newly settled.
+    /// Number of payments whose response was anything but newly settled.
     pub not_settled: u64,
-    /// From the first submission until everything is answered and checkpoints tell of it, nanoseconds.
+    /// Time from the first submission until every payment is acknowledged and checkpointed, in
+    /// nanoseconds.
     pub wall_ns: u64,
-    /// Processor time of the whole program meanwhile.
+    /// CPU time of the whole process during the run, in nanoseconds.
     pub cpu_ns: u64,
-    /// Submissions.
+    /// Number of submissions.
     pub submissions: u64,
-    /// From handing a submission in to its answer, microseconds.
+    /// Latency from submission to response, in microseconds.
     pub latency_us: Spread,
-    /// The most memory of the engine, bytes.
+    /// Peak heap usage of the engine, in bytes.
     pub peak_bytes: u64,
-    /// Signatures that the machine verified in a second right before, where that was measured.
+    /// Signature verifications per second just before the run, if measured.
     pub verified_per_s: Option<u64>,
 }
 
 impl Row {
-    /// Payments in a second.
+    /// Returns the throughput, in payments per second.
     pub fn per_s(&self) -> u64 {
         let per_s = u128::from(self.payments) * 1_000_000_000 / u128::from(self.wall_ns.max(1));
         u64::try_from(per_s).unwrap_or(u64::MAX)
     }
 
-    /// Processor time of one payment, nanoseconds.
+    /// Returns the CPU time per payment, in nanoseconds.
     pub fn cpu_ns_each(&self) -> u64 {
         self.cpu_ns / self.payments.max(1)
     }
 }
 
-/// What answers have come to so far.
+/// Accumulated response counts and latencies.
 #[derive(Debug, Default)]
 struct Answers {
     payments: u64,
@@ -77,7 +78,7 @@ struct Answers {
 }
 
 impl Answers {
-    /// Takes the answer to what was handed in at `from`.
+    /// Records the response to a submission sent at `from`.
     fn note(&mut self, outputs: &Outputs, from: Instant) -> Result<()> {
         self.latencies_us.push(u64::try_from(from.elapsed().as_micros()).unwrap_or(u64::MAX));
         let before = self.payments;
@@ -115,7 +116,7 @@ impl Answers {
     }
 }
 
-/// When a row began.
+/// Wall-clock and CPU time at the start of a run.
 struct Meter {
     from: Instant,
     cpu_ns: u64,
@@ -128,10 +129,11 @@ impl Meter {
     }
 }
 
-/// Clients hand in these payments, `batch` at once each, until there are no more or the time is up.
+/// Runs closed-loop clients that submit `batch` payments at a time, until the payments or the time
+/// run out.
 ///
 /// # Errors
-/// When the engine stops, or a person interrupts.
+/// Fails if the engine stops, or on interruption.
 pub(super) fn closed(
     engine: &Engine,
     items: &Arc<Vec<Vec<u8>>>,
@@ -151,7 +153,7 @@ pub(super) fn closed(
             while Instant::now() < until {
                 check_interrupted()?;
                 let first = next.fetch_add(batch, Ordering::Relaxed);
-                // Whole batches only: a smaller one would be another row's.
+                // Skip a final partial batch, which would distort the results for this batch size.
                 let Some(items) = items.get(first..first + batch).filter(|_| first + batch <= end)
                 else {
                     break;
@@ -167,10 +169,10 @@ pub(super) fn closed(
     Ok(answers.row(batch, Some(clients), &meter, engine))
 }
 
-/// Two clients hand in submissions that are prepared already.
+/// Submits already verified and decrypted submissions from two clients.
 ///
 /// # Errors
-/// When the engine stops, or a person interrupts.
+/// Fails if the engine stops, or on interruption.
 pub(super) fn prepared(engine: &Engine, submissions: Vec<Submission>) -> Result<Row> {
     let batch = submissions.first().map_or(0, Submission::len);
     let meter = Meter::start(engine);
@@ -180,11 +182,11 @@ pub(super) fn prepared(engine: &Engine, submissions: Vec<Submission>) -> Result<
     Ok(answers.row(batch, Some(PREPARED_CLIENTS), &meter, engine))
 }
 
-/// Hands submissions to several banks, each to whichever has time, and returns how many payments were
-/// settled.
+/// Distributes submissions among several bank threads, each to whichever is free. Returns the
+/// number of payments settled.
 ///
 /// # Errors
-/// When a bank stops, or a person interrupts.
+/// Fails if a bank thread stops, or on interruption.
 pub(super) async fn hand_out(banks: &[BankHandle], submissions: Vec<Submission>) -> Result<u64> {
     let answers = hand_in_all(banks, SHARED_CLIENTS, submissions).await?;
     Ok(answers.payments - answers.not_settled)
@@ -214,24 +216,24 @@ async fn hand_in_all(
     all_of(tasks).await
 }
 
-/// What was offered whether it was answered or not.
+/// Results of an open-loop run, in which submissions do not wait for responses.
 #[derive(Clone, Debug)]
 pub struct Offered {
-    /// Payments that the engine did in a second right before, when it did as much as it could.
+    /// Peak throughput measured just before the run, in payments per second.
     pub most_per_s: u64,
-    /// Payments offered in a second.
+    /// Offered load, in payments per second.
     pub per_s: u64,
-    /// Whether everything that was to be offered was taken, in every round.
+    /// Whether the engine kept up with the offered load in every round.
     pub kept_up: bool,
-    /// What came of it.
+    /// Measured throughput and latency.
     pub row: Row,
-    /// Latency of the slowest hundredth in each round, microseconds, ascending.
+    /// The p99 latency of each round, in microseconds, in ascending order.
     pub rounds_p99_us: Vec<u64>,
 }
 
 impl Offered {
-    /// The middle of some rounds by the latency of their slowest hundredth: a disk that stands still for a
-    /// moment, because somebody else uses it, decides one of them and not all.
+    /// Returns the round with the median p99 latency, so that one unrelated disk stall does not
+    /// decide the result.
     pub(super) fn middle(mut rounds: Vec<Self>) -> Option<Self> {
         rounds.sort_by_key(|round| round.row.latency_us.p99);
         let rounds_p99_us = rounds.iter().map(|round| round.row.latency_us.p99).collect();
@@ -241,11 +243,11 @@ impl Offered {
     }
 }
 
-/// Submissions of `batch` of these payments come at random instants, on average half as many payments in a
-/// second as `most_per_s`, for that time. Latency counts from the instant at which a submission was to come.
+/// Submits batches at random (Poisson) times, at an average of half of `most_per_s` payments per
+/// second. Latency is measured from each submission's scheduled time.
 ///
 /// # Errors
-/// When the engine stops, or a person interrupts.
+/// Fails if the engine stops, or on interruption.
 pub(super) fn open(
     engine: &Engine,
     items: &[Vec<u8>],
@@ -284,7 +286,7 @@ pub(super) fn open(
     Ok(Offered { most_per_s, per_s, kept_up, rounds_p99_us: vec![row.latency_us.p99], row })
 }
 
-/// The time until the next of many independent arrivals, from 64 random bits.
+/// Converts 64 random bits to an exponentially distributed delay with the given mean.
 fn gap_ns(mean_ns: u64, random: u64) -> u64 {
     // −ln(u) for u = random / 2^64.
     let log = (64 << LOG2_BITS) - u128::from(log2(random.max(1)));
@@ -292,7 +294,7 @@ fn gap_ns(mean_ns: u64, random: u64) -> u64 {
     u64::try_from(gap).unwrap_or(u64::MAX)
 }
 
-/// Hands payments in as the gateway does that has got them over HTTP.
+/// Decodes and submits payments as the gateway's HTTP handler does.
 async fn hand_in(
     bank: &BankHandle,
     network: &NetworkId,

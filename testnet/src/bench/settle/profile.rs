@@ -1,5 +1,5 @@
-//! Where the time of a payment goes: the bank and its store driven by one thread, stage after
-//! stage, as the bank's thread drives them, with the parts of deciding measured beside it on the same
+//! Breaks the time per payment down by stage. One thread drives the bank and its store as the bank
+//! thread would. The bank's internal steps are timed by repeating them separately on the same
 //! payments.
 
 use super::world::{World, now, secrets};
@@ -21,31 +21,31 @@ use std::collections::{BTreeMap, btree_map};
 use std::path::Path;
 use std::time::Instant;
 
-/// Nanoseconds of every stage.
+/// Time spent in each stage of settlement, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Stages {
-    /// Decoding an item and hashing its bytes.
+    /// Decoding and hashing the submitted items.
     pub decode: u64,
-    /// Verifying the batch, on one core.
+    /// Batch signature verification, on one core.
     pub verify: u64,
-    /// Agreeing on a secret with every author that no batch before had.
+    /// Key agreement with payers whose shared secret is not cached.
     pub agree: u64,
-    /// Opening bodies.
+    /// Decrypting the payment bodies.
     pub open: u64,
-    /// Drafting, signing and recording checkpoints, once for each author after all batches.
+    /// Drafting, signing and recording checkpoints, once per payer after all batches.
     pub sign: u64,
-    /// The rest of deciding: rules, books, the journal's chain.
+    /// The remaining settlement logic: rules, postings and the journal's hash chain.
     pub decide: u64,
-    /// Encoding events to see how large they are, and copying them.
+    /// Encoding events to determine their size, and copying them.
     pub encode: u64,
-    /// Processor time of the store.
+    /// CPU time in the store.
     pub store: u64,
-    /// Waiting for the store's disk.
+    /// Waiting for the disk.
     pub wait: u64,
 }
 
 impl Stages {
-    /// Every stage with its name.
+    /// Returns each stage's name and time.
     pub fn named(&self) -> [(&'static str, u64); 9] {
         [
             ("decode", self.decode),
@@ -60,35 +60,35 @@ impl Stages {
         ]
     }
 
-    /// All stages together.
+    /// Returns the total time of all stages.
     pub fn total(&self) -> u64 {
         self.named().iter().map(|(_, ns)| ns).sum()
     }
 }
 
-/// The profile of one size of batches.
+/// Time breakdown for one batch size.
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
-    /// Payments of a batch.
+    /// Number of payments per batch.
     pub batch: usize,
-    /// Payments in all.
+    /// Total number of payments.
     pub payments: u64,
-    /// Checkpoints that were signed for them.
+    /// Number of checkpoints signed for the payments.
     pub checkpoints: u64,
-    /// All batches.
+    /// Stage times, summed over all batches.
     pub stages: Stages,
 }
 
-/// Profiles so many batches of that size.
+/// Profiles `batches` batches of `batch` payments each.
 ///
 /// # Errors
-/// When the store fails, or the bank does not settle.
+/// Fails if the store or the bank returns an error.
 pub(super) fn profile(world: &World, dir: &Path, batch: usize, batches: usize) -> Result<Profile> {
     let dir = tempfile::tempdir_in(dir).context("cannot make a directory for the store")?;
     let ((mut bank, _), journal) = world.start(&dir.path().join("journal"))?;
     let mut profile = Profile { batch, payments: 0, checkpoints: 0, stages: Stages::default() };
     let (mut shared, keys) = (SharedSecrets::new(SHARED_SECRETS_MAX), secrets().keys());
-    // Every author is known, as to a bank that has been running.
+    // Warm up with one payment per payer, to match a bank that has been running.
     let (known, items) = world.items.split_at(world.authors.len());
     for items in known.chunks(batch) {
         check_interrupted()?;
@@ -118,7 +118,7 @@ pub(super) fn profile(world: &World, dir: &Path, batch: usize, batches: usize) -
     Ok(profile)
 }
 
-/// The parts of deciding that can be told apart from outside.
+/// Times of the bank's internal steps that can be measured separately, in nanoseconds.
 struct Parts {
     decode: u64,
     verify: u64,
@@ -126,7 +126,8 @@ struct Parts {
     open: u64,
 }
 
-/// `known` remembers what the bank remembers, so that both agree with the same authors.
+/// Times decoding, verification, key agreement and decryption of `items`. `known` mirrors the
+/// bank's cache of shared secrets, so that both perform the same key agreements.
 fn parts(
     world: &World,
     bank: &Bank,
@@ -178,7 +179,7 @@ fn parts(
     Ok(Parts { decode, verify, agree, open })
 }
 
-/// Makes durable what the bank did, as its thread does.
+/// Persists the bank's outputs as the bank thread does, and adds the time taken to `stages`.
 fn append(journal: &dyn JournalStore, outputs: Outputs, stages: &mut Stages) -> Result<()> {
     let (encode, unit) = timed(|| {
         let bytes: usize = outputs.events.iter().map(|event| event.encode().len()).sum();
@@ -195,7 +196,7 @@ fn append(journal: &dyn JournalStore, outputs: Outputs, stages: &mut Stages) -> 
     Ok(())
 }
 
-/// The processor time of some work on this thread, nanoseconds, and what it came to.
+/// Runs `work`. Returns its thread CPU time in nanoseconds, and its result.
 fn timed<T>(work: impl FnOnce() -> T) -> (u64, T) {
     let from = thread_ns();
     let done = work();

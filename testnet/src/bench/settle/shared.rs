@@ -1,7 +1,6 @@
-//! The engine in PostgreSQL: the banks of several gateways over one database, each with a thread and
-//! connections of its own, settle payments that come to any of them. Every run begins with the same
-//! books in an empty database; afterwards the banks must be at one journal hash, and its audit must
-//! find what was answered.
+//! Benchmarks several gateways that settle payments in one PostgreSQL database, each with its own
+//! bank thread and connections. Every run starts from the same journal in an emptied database, and
+//! ends with an audit that must find exactly the acknowledged payments.
 
 use super::facts::cores;
 use super::load;
@@ -28,7 +27,7 @@ use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 use tokio_postgres::Client;
 
-/// Gateways that settle at once, and how payments reach them. All are compared with the first.
+/// Gateway counts and routing strategies to measure. The first is the baseline.
 pub(super) const AT_ONCE: [(usize, Routing); 5] = [
     (1, Routing::Any),
     (2, Routing::Any),
@@ -36,11 +35,11 @@ pub(super) const AT_ONCE: [(usize, Routing); 5] = [
     (2, Routing::ByPayer),
     (4, Routing::ByPayer),
 ];
-/// Default number of runs of each, of which the median counts.
+/// Default number of runs per configuration. The median is reported.
 pub(super) const RUNS: u32 = 3;
-/// Events that are put into an empty database at once.
+/// Number of events per commit when populating an empty database.
 const FOUNDED_AT_ONCE: usize = 4_096;
-/// Batches of records that wait for whoever publishes them, as in a gateway.
+/// Capacity of the queue of record batches awaiting publication, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
 
 /// How payments are assigned to gateways.
@@ -61,19 +60,19 @@ impl Routing {
     }
 }
 
-/// Runs with one number of gateways.
+/// Results for one gateway count and routing strategy.
 #[derive(Clone, Debug)]
 pub struct Tried {
-    /// So many settled at once.
+    /// Number of gateways settling concurrently.
     pub gateways: usize,
-    /// How payments reached them.
+    /// How payments were assigned to the gateways.
     pub routing: Routing,
     /// The totals of each run.
     pub runs: Vec<Split>,
 }
 
 impl Tried {
-    /// The run with the median rate.
+    /// Returns the run with the median throughput.
     fn median(&self) -> Split {
         let mut runs = self.runs.clone();
         runs.sort_by_key(Split::per_s);
@@ -81,20 +80,20 @@ impl Tried {
     }
 }
 
-/// What the engine came to.
+/// Results of the PostgreSQL case.
 #[derive(Clone, Debug, Default)]
 pub struct Shared {
-    /// The server's version.
+    /// PostgreSQL server version.
     pub server: String,
-    /// Payments of a submission.
+    /// Number of payments per submission.
     pub batch: usize,
-    /// Payments of a run.
+    /// Number of payments per run.
     pub payments: usize,
-    /// Payments in a second without signatures, by gateways.
+    /// Results for pre-verified payments, per gateway configuration.
     pub by_gateways: Vec<Tried>,
-    /// The same payments with their signatures, by one gateway.
+    /// Payments per second of a single gateway, including signature verification.
     pub with_signatures: u64,
-    /// Where a journal was not what was answered.
+    /// Discrepancies found by the journal audits.
     pub findings: Vec<String>,
 }
 
@@ -121,23 +120,24 @@ impl Shared {
     }
 }
 
-/// Settles payments on a server as often as it is asked to.
+/// Runs the PostgreSQL measurements and accumulates their results.
 pub(super) struct Gateways<'a> {
     server: &'a Server,
     world: &'a World,
     batch: usize,
     items: Vec<Vec<u8>>,
-    /// What makes everybody an author that can pay.
+    /// Initial journal events, which enrol and fund every payer.
     founding: Vec<Event>,
     runtime: Runtime,
     done: Shared,
 }
 
 impl<'a> Gateways<'a> {
-    /// With submissions of `batch` payments; `dir` is for the books in which everybody is enrolled.
+    /// Prepares runs with `batch` payments per submission. Uses `dir` for a temporary copy of the
+    /// initial journal.
     ///
     /// # Errors
-    /// When nothing can be written there.
+    /// Fails if `dir` is not writable or the server is unreachable.
     pub(super) fn new(
         server: &'a Server,
         world: &'a World,
@@ -167,18 +167,18 @@ impl<'a> Gateways<'a> {
         Ok(Self { server, world, batch, items, founding, runtime, done })
     }
 
-    /// Settles all of them in an empty database, verified and opened before, by as many gateways as
-    /// [`AT_ONCE`] has at `at`.
+    /// Settles all payments, pre-verified, in an emptied database, using entry `at` of
+    /// [`GATEWAY_CONFIGS`].
     ///
     /// # Errors
-    /// When the server or a bank fails, or a person interrupts. What is wrong with the books is a
-    /// finding.
+    /// Fails if the server or a gateway fails, or on interruption. Audit discrepancies are recorded
+    /// as findings instead.
     pub(super) fn run(&mut self, at: usize, say: impl Fn(&str)) -> Result<()> {
         check_interrupted()?;
         let (gateways, routing) = AT_ONCE[at];
         let queues = if routing == Routing::ByPayer { gateways } else { 1 };
         let prepare = |queue| {
-            // In `World::habits`, payers take turns.
+            // `World::fixed_payee_plan` assigns payers round-robin.
             let payers = (0..self.world.authors.len()).cycle();
             let own = self.items.iter().zip(payers).filter(|(_, payer)| payer % queues == queue);
             self.world.prepare(&own.map(|(item, _)| item.clone()).collect::<Vec<_>>(), self.batch)
@@ -190,10 +190,10 @@ impl<'a> Gateways<'a> {
         Ok(())
     }
 
-    /// Settles them with their signatures, by one gateway, and says what everything came to.
+    /// Measures one gateway with signature verification included, and returns all results.
     ///
     /// # Errors
-    /// As [`run`](Self::run).
+    /// As for [`run`](Self::run).
     pub(super) fn finish(mut self, say: impl Fn(&str)) -> Result<Shared> {
         let decode = |items| Submission::decode(&self.world.network().id(), items);
         let submissions = self.items.chunks(self.batch).map(decode).collect();
@@ -202,8 +202,8 @@ impl<'a> Gateways<'a> {
         Ok(Shared { with_signatures: per_s, ..self.done })
     }
 
-    /// Runs the gateways until every submission is answered, then audits the journal. There is one
-    /// queue for all gateways, or one for each.
+    /// Runs the gateways until every submission is acknowledged, then audits the journal. `queues`
+    /// has either one queue shared by all gateways, or one per gateway.
     fn settle(&mut self, gateways: usize, queues: Vec<Vec<Submission>>) -> Result<Split> {
         let payments = queues.iter().flatten().map(Submission::len).sum::<usize>() as u64;
         let (journal, address) = self.found()?;
@@ -259,7 +259,7 @@ impl<'a> Gateways<'a> {
         Ok(Split { events: bank.events() - self.founding.len() as u64, ..split })
     }
 
-    /// An empty database in which everybody is enrolled.
+    /// Empties the database and writes the initial events that enrol every payer.
     fn found(&self) -> Result<(Arc<dyn JournalStore>, Address)> {
         let id = self.world.network().id();
         let client = self.runtime.block_on(self.server.connect())?;
@@ -280,13 +280,13 @@ impl<'a> Gateways<'a> {
     }
 }
 
-/// Removes everything from the database, so that nobody's run is slowed by what another left.
+/// Drops all tables, so that leftovers from one run do not slow the next.
 async fn empty(client: &Client) -> Result<()> {
     let anew = "DROP SCHEMA public CASCADE; CREATE SCHEMA public";
     client.batch_execute(anew).await.context("an empty database")
 }
 
-/// Has the server write what it has left to write, before a clock starts.
+/// Vacuums and checkpoints the database, so that background writes do not distort the measurement.
 async fn settle_down(client: &Client) -> Result<()> {
     client.batch_execute("VACUUM ANALYZE").await?;
     client.batch_execute("CHECKPOINT").await?;

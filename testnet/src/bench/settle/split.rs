@@ -1,5 +1,5 @@
 //! Cost breakdown for gateways that share a journal: time under the write lock, CPU time, and the
-//! throughput bounds computed from them. [`super::shared`] runs the gateways.
+//! throughput bounds computed from them. [`super::postgres`] runs the gateways.
 
 use crate::bench::figures::decimal;
 use anyhow::{Context, Result};
@@ -10,14 +10,14 @@ use std::time::Duration;
 /// Length of a clock tick in `/proc/PID/stat` (Linux's `USER_HZ` is 100).
 const TICK: Duration = Duration::from_millis(10);
 
-/// The totals of one run.
+/// Totals of one run with gateways that share a journal.
 #[derive(Clone, Debug, Default)]
 pub struct Split {
     /// Payments settled.
     pub payments: u64,
     /// Journal events appended.
     pub events: u64,
-    /// Time from the first submission to the last answer.
+    /// Time from the first submission to the last response.
     pub wall: Duration,
     /// Time under the write lock, by gateway.
     pub locks: Vec<LockTimes>,
@@ -33,7 +33,7 @@ impl Split {
         self.rate(self.wall)
     }
 
-    /// The row of the report. `one` is the run of a single gateway that it is compared with.
+    /// Returns this run's report row. `one` is the single-gateway baseline.
     pub(super) fn to_json(&self, one: &Self, cores: u32) -> Value {
         let each = |time: Duration| decimal(quotient(time.as_nanos(), self.payments.into()));
         let ratio = |per_s: u64| decimal(quotient(u128::from(per_s) * 1_000, one.per_s().into()));
@@ -64,19 +64,20 @@ impl Split {
         self.locks.iter().map(phase).sum()
     }
 
-    /// Time in which no gateway knew that it held the lock.
+    /// Returns the time spent passing the write lock between gateways, when none was using it.
     fn hand_over(&self) -> Duration {
         self.wall.saturating_sub(self.held(|it| it.catching_up + it.deciding + it.committing))
     }
 
-    /// The rate at which this run's CPU time would keep every core busy.
+    /// Returns the throughput at which this run's CPU cost would saturate every core.
     fn cpu_bound(&self, cores: u32) -> u64 {
         self.rate((self.gateways_cpu + self.postgres_cpu) / cores.max(1))
     }
 
-    /// The estimated rate if gateways did not compete for cores: each turn decides and commits as
-    /// fast as a single gateway, after replaying the previous turn. One replay costs the gateways'
-    /// CPU time beyond that of `one`, divided by the number of gateways that replay.
+    /// Estimates the throughput if each gateway had its own cores. Assumes that each lock holder
+    /// replays the previous holder's events, then decides and commits as fast as a single gateway.
+    /// Replay cost is the CPU time beyond the baseline `one`, divided by the number of replaying
+    /// gateways.
     fn lock_bound(&self, one: &Self) -> u64 {
         let followers = u32::try_from(self.locks.len().saturating_sub(1)).unwrap_or(u32::MAX);
         let replay = self.gateways_cpu.saturating_sub(one.gateways_cpu).checked_div(followers);
@@ -92,18 +93,19 @@ fn quotient(dividend: u128, divisor: u128) -> u64 {
     u64::try_from(dividend / divisor.max(1)).unwrap_or(u64::MAX)
 }
 
-/// CPU time so far of a process and its children, both running and ended.
+/// Returns the CPU time used by a process and its children, both running and exited.
 ///
 /// # Errors
 /// Fails if `/proc` cannot be listed.
 pub(super) fn family_cpu(pid: u32) -> Result<Duration> {
     let processes = std::fs::read_dir("/proc").context("cannot list processes")?.flatten();
-    // Entries without a readable `stat` are not processes, or have just ended.
+    // Entries without a readable `stat` are not processes, or have just exited.
     let stats = processes.filter_map(|it| std::fs::read_to_string(it.path().join("stat")).ok());
     Ok(TICK * stats.filter_map(|stat| family_ticks(&stat, pid)).sum::<u32>())
 }
 
-/// The CPU ticks in a line of `/proc/PID/stat`, if it describes process `pid` or a child of it.
+/// Parses the CPU ticks from a `/proc/PID/stat` line, if it describes process `pid` or one of its
+/// children.
 fn family_ticks(stat: &str, pid: u32) -> Option<u32> {
     let (own, _) = stat.split_once(' ')?;
     // The command name may contain spaces and parentheses.
@@ -118,7 +120,8 @@ fn family_ticks(stat: &str, pid: u32) -> Option<u32> {
 mod tests {
     use super::*;
 
-    /// A run of a million payments, so that a second in total is a microsecond per payment.
+    /// Builds a run of a million payments, so that each second in total is a microsecond per
+    /// payment.
     fn run(gateways: usize, wall: u64, lock: [u64; 3], cpu: [u64; 2]) -> Split {
         let [catching_up, deciding, committing] = lock.map(Duration::from_secs);
         let [gateways_cpu, postgres_cpu] = cpu.map(Duration::from_secs);

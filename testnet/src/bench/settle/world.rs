@@ -1,9 +1,9 @@
-//! The bank that the bench measures: enrolled and funded authors with real keys, and really signed
-//! and sealed payments of theirs, all made before any clock starts. Payers are drawn evenly; a few
-//! payees are paid most (Zipf with exponent 1, as people shop). All of it follows from a seed.
+//! Test data for the settlement benchmark: a bank with enrolled, funded payers, and their signed
+//! and encrypted payments, all generated from a seed before timing starts. Payers are chosen
+//! uniformly, and payees by a Zipf distribution with exponent 1, as in real shopping.
 //!
-//! What is measured starts from a copy of the enrolled bank and its store, so that every row
-//! settles the same payments from the same books.
+//! Every measurement starts from a copy of the initial store, so all settle the same payments from
+//! the same state.
 
 use crate::town::process::check_interrupted;
 use crate::town::world::copy_dir;
@@ -28,55 +28,55 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// When the network starts, Unix seconds.
+/// Start time of the network, in Unix seconds.
 const START: u32 = 1_700_000_000;
-/// What every author may promise, minor units: more than it ever does.
+/// Offline spending limit of each payer, in minor units. Never reached.
 const LIMIT_MINOR: u64 = 1_000_000_000_000;
-/// The largest payment, minor units.
+/// Maximum payment amount, in minor units.
 const PAYMENT_MINOR_MAX: u64 = 10_000;
-/// Authors that are enrolled in one unit of work.
+/// Number of payers enrolled per atomic commit.
 const ENROLLED_AT_ONCE: usize = 256;
-/// The weight of the first payee: the others have an integer part of it.
+/// Zipf weight of the most popular payee. The k-th payee's weight is this divided by k.
 const ZIPF_SCALE: u64 = 1 << 40;
 
-/// What the author of an entry signed: key, id and signature.
+/// The inputs to one signature verification: public key, entry ID and signature.
 pub(super) type Claim = (PublicKey, Hash, Signature);
 
-/// A bank with its customers, and the payments that it is to settle.
+/// Benchmark fixture: a bank, its customers, and the payments to settle.
 #[derive(Debug)]
 pub struct World {
     network: Network,
     bank: Bank,
     books: PathBuf,
-    /// The payments as encoded items, in the order in which they are handed in.
+    /// The encoded payments, in submission order.
     pub items: Arc<Vec<Vec<u8>>>,
-    /// What verifies each of them.
+    /// The public key, entry ID and signature of each payment.
     pub claims: Vec<Claim>,
-    /// The keys of those who pay and are paid.
+    /// Public keys of all payers and payees.
     pub(super) authors: Vec<PublicKey>,
     seed: u64,
 }
 
-/// One payment that somebody signs; people by their number.
+/// A payment to be signed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Planned {
-    /// Who pays.
+    /// Index of the payer.
     pub(super) payer: usize,
-    /// Who is paid.
+    /// Index of the payee.
     pub(super) payee: usize,
-    /// How much.
+    /// Amount, in minor units.
     pub(super) minor: u64,
 }
 
-/// A payment that somebody has signed, with its place in the plan.
+/// A signed payment: its index in the plan, its encoding and its signature data.
 type Placed = (usize, Vec<u8>, Claim);
 
 impl World {
-    /// Enrols `authors` at a bank whose store is below `dir`, and signs a payment by each of them, and
-    /// `payments` more. Signing uses every core.
+    /// Enrols `authors` customers at a bank stored under `dir`. Signs one warm-up payment for each
+    /// and `payments` more, using every core.
     ///
     /// # Errors
-    /// When the directory cannot be used, or a record breaks a rule of the ledger.
+    /// Fails if the directory cannot be used or a generated record is invalid.
     pub fn new(dir: &Path, seed: u64, authors: usize, payments: usize) -> Result<Self> {
         let network = hundi_people::network("settle", START, 60, &[secrets()]);
         let phones = phones(&network, seed, authors);
@@ -88,12 +88,14 @@ impl World {
         Ok(Self { network, bank, books, items: Arc::new(items), claims, authors, seed })
     }
 
-    /// Phones of the same people that have not paid yet: for a store of its own.
+    /// Returns signers for the same customers with empty logs, for use with a fresh copy of the
+    /// store.
     pub(super) fn signers(&self) -> Signers {
         Signers::new(phones(&self.network, self.seed, self.authors.len()))
     }
 
-    /// The next payments of people who always pay the same one: their neighbour, or the first.
+    /// Plans `payments` payments starting at index `from`. Each payer always pays the next customer
+    /// or, if `hot` is set, customer 0.
     pub(super) fn habits(&self, from: usize, payments: usize, hot: bool) -> Vec<Planned> {
         let authors = self.authors.len();
         let pay = |at: usize| {
@@ -104,10 +106,10 @@ impl World {
         (from..from + payments).map(pay).collect()
     }
 
-    /// Payments decoded, verified and opened, so many to a submission.
+    /// Decodes, verifies and decrypts payments, grouped into submissions of `batch`.
     ///
     /// # Errors
-    /// When a preparing thread died.
+    /// Fails if a worker thread panics.
     pub(super) fn prepare(&self, items: &[Vec<u8>], batch: usize) -> Result<Vec<Submission>> {
         let decode = |items| Submission::decode(&self.network.id(), items);
         let mut submissions: Vec<Submission> = items.chunks(batch).map(decode).collect();
@@ -132,16 +134,15 @@ impl World {
         Ok(submissions)
     }
 
-    /// The network.
+    /// Returns the network definition.
     pub fn network(&self) -> &Network {
         &self.network
     }
 
-    /// The bank right after everybody was enrolled, and its store, in `dir`, which does not exist
-    /// yet.
+    /// Copies the initial store to `dir`, which must not exist, and loads the bank from the copy.
     ///
     /// # Errors
-    /// When the directory cannot be used.
+    /// Fails if the directory cannot be used.
     pub fn start(&self, dir: &Path) -> Result<((Bank, Tally), Arc<dyn JournalStore>)> {
         copy_dir(&self.books, dir)?;
         let journal: Arc<dyn JournalStore> = Arc::new(Embedded::open(dir, self.network.id())?);
@@ -153,12 +154,12 @@ impl World {
     }
 }
 
-/// What the bank signs and opens with.
+/// Returns the test bank's signing and decryption keys.
 pub(super) fn secrets() -> hundi_people::Bank {
     hundi_people::Bank::new(BANK, [4, 1, 2, 3])
 }
 
-/// Bytes that follow from a seed and a number, and look random.
+/// Derives 32 pseudorandom bytes from a seed and a stream number.
 fn bytes_of(seed: u64, number: u64) -> [u8; 32] {
     let mut dice = ChaCha8Rng::seed_from_u64(seed);
     dice.set_stream(number + 1);
@@ -167,7 +168,8 @@ fn bytes_of(seed: u64, number: u64) -> [u8; 32] {
     bytes
 }
 
-/// Gives every phone a customer, money, and a grant of all of it.
+/// Creates a bank in which every phone has a funded account and a spending grant for its whole
+/// balance.
 fn enrol(network: &Network, dir: &Path, phones: &[Person]) -> Result<Bank> {
     let mut bank = Bank::new(network.clone(), BANK, Profile::default()).context("a bank")?;
     let journal = Embedded::open(dir, network.id())?;
@@ -184,7 +186,8 @@ fn enrol(network: &Network, dir: &Path, phones: &[Person]) -> Result<Bank> {
     Ok(bank)
 }
 
-/// What makes a phone an author that can pay.
+/// Returns the bank inputs that open an account, enrol the phone, fund it and issue its spending
+/// grant.
 fn joining(number: u128, phone: &Person) -> [Input; 4] {
     let customer = CustomerId(number.to_be_bytes());
     let (currency, amount) = (rupees(), amount(LIMIT_MINOR));
@@ -199,7 +202,7 @@ fn joining(number: u128, phone: &Person) -> [Input; 4] {
     ]
 }
 
-/// Has inputs decided and makes them durable in one unit of work, as the bank's thread does.
+/// Applies the inputs and persists them in one atomic commit, as the bank thread does.
 fn append(bank: &mut Bank, journal: &Embedded, keys: &Keys, inputs: Vec<Input>) -> Result<()> {
     let mut unit = Unit::default();
     for input in inputs {
@@ -210,12 +213,12 @@ fn append(bank: &mut Bank, journal: &Embedded, keys: &Keys, inputs: Vec<Input>) 
     Ok(journal.append(&unit)?)
 }
 
-/// Unix seconds by the machine's clock: the bank's thread reads the same.
+/// Returns the system time in Unix seconds, the clock that the bank thread also uses.
 pub(super) fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 
-/// Who pays whom how much, in order: everybody once, and then whoever it may be, so often.
+/// Plans one payment by each payer, followed by `payments` payments by random payers.
 fn plan(seed: u64, authors: usize, payments: usize) -> Vec<Planned> {
     let mut dice = ChaCha8Rng::seed_from_u64(seed);
     let payees = Zipf::new(authors);
@@ -224,16 +227,16 @@ fn plan(seed: u64, authors: usize, payments: usize) -> Vec<Planned> {
         let drawn = usize::try_from(draw(authors as u64)).unwrap_or(0);
         let payer = if at < authors { at } else { drawn };
         let payee = payees.at(draw(payees.total()));
-        // Nobody pays itself: its neighbour is paid instead.
+        // Avoid self-payments by paying the next customer instead.
         let payee = if payee == payer { (payee + 1) % authors } else { payee };
         Planned { payer, payee, minor: 1 + draw(PAYMENT_MINOR_MAX) }
     };
     (0..authors + payments).map(planned).collect()
 }
 
-/// Numbers of which the k-th, from 1 on, is drawn k times as rarely as the first.
+/// Zipf distribution: the k-th rank is 1/k times as likely as the first.
 struct Zipf {
-    /// The sums of the weights so far.
+    /// Cumulative weights.
     sums: Vec<u64>,
 }
 
@@ -251,7 +254,7 @@ impl Zipf {
         self.sums.last().copied().unwrap_or(0)
     }
 
-    /// The number, from 0 on, on which a draw below the total falls.
+    /// Maps a random value below the total weight to a zero-based rank.
     fn at(&self, drawn: u64) -> usize {
         self.sums.partition_point(|sum| *sum <= drawn)
     }
@@ -263,7 +266,8 @@ fn phones(network: &Network, seed: u64, authors: usize) -> Vec<Person> {
     (0..authors).map(phone).collect()
 }
 
-/// Phones that sign one plan after the other; each core has its own, so that logs stay logs.
+/// Payers' phones, partitioned across cores for parallel signing. Each phone stays on one thread,
+/// which keeps its log in order.
 #[derive(Debug)]
 pub(super) struct Signers {
     payees: Vec<Payee>,
@@ -281,10 +285,10 @@ impl Signers {
         Self { payees, shares }
     }
 
-    /// Signs the next payments: each as an encoded item, and what verifies it.
+    /// Signs the planned payments. Returns their encodings and their signature data.
     ///
     /// # Errors
-    /// When a payment breaks a rule of the ledger.
+    /// Fails if a signing thread panics, or on interruption.
     pub(super) fn sign(&mut self, plan: &[Planned]) -> Result<(Vec<Vec<u8>>, Vec<Claim>)> {
         let Self { payees, shares } = self;
         let payees = &*payees;
@@ -309,7 +313,7 @@ fn sign_share(
 ) -> Result<Vec<Placed>> {
     let mut signed = Vec::new();
     for (at, planned) in plan.iter().enumerate() {
-        // The numbers of a share are in order.
+        // Each partition is sorted by payer index.
         let Ok(place) = share.binary_search_by_key(&planned.payer, |(number, _)| *number) else {
             continue;
         };
@@ -330,7 +334,7 @@ mod tests {
     fn the_first_payee_is_paid_most() {
         let zipf = Zipf::new(4);
         let quarter = ZIPF_SCALE / 12;
-        // 12 : 6 : 4 : 3 twelfths.
+        // The weights are in the ratio 12 : 6 : 4 : 3.
         assert_eq!(
             [0, 11, 12, 17, 18, 21, 22, 24].map(|at| zipf.at(at * quarter + 9)),
             [0, 0, 1, 1, 2, 2, 3, 3]

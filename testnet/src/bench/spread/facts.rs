@@ -1,4 +1,4 @@
-//! What the bench of spreading has measured, and what must hold of it.
+//! Results and targets of the propagation benchmark.
 
 use super::figures::{Reach, Row};
 use crate::bench::drawing::{self, Line, Panel, Scale};
@@ -9,17 +9,18 @@ use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
 use serde_json::json;
 
-/// Milliseconds in which 99 of a hundred phones on Wi-Fi have news, at p95.
+/// Maximum p95 time for a record to reach 99 % of phones over Wi-Fi, in milliseconds.
 const WIFI_MS_MAX: u64 = 5_000;
-/// The same for Bluetooth links that stand.
+/// Maximum p95 time for a record to reach 99 % of phones over persistent Bluetooth links, in
+/// milliseconds.
 const BLE_MS_MAX: u64 = 60_000;
-/// What is taken for never.
+/// Sentinel time for a record that never arrived.
 const NEVER_MS: u64 = u64::MAX;
-/// A colour for every line of a panel.
+/// Line colours within a plot panel.
 const COLOURS: [&str; 6] = ["#0b6e4f", "#c8553d", "#588bae", "#d9a441", "#7b5ea7", "#222222"];
-/// The bound's.
+/// Colour of the line that shows the theoretical loss bound.
 const GREY: &str = "#777777";
-/// What people are shown of a setting: milliseconds at p50 and p95, and what it moves per phone.
+/// Columns of the propagation table: times at p50 and p95, and traffic per phone.
 const COLUMNS: [&str; 15] = [
     "name as phones and links",
     "diameter as apart",
@@ -37,7 +38,7 @@ const COLUMNS: [&str; 15] = [
     "quiet_transmissions_thousandths as quiet minute: thousandths sent",
     "quiet_bytes as bytes",
 ];
-/// The same of a cheat, minor units.
+/// Columns of the double-spend loss table. Amounts are in minor units.
 const LOSS_COLUMNS: [&str; 10] = [
     "pattern",
     "places",
@@ -51,12 +52,12 @@ const LOSS_COLUMNS: [&str; 10] = [
     "payees_bound as at most",
 ];
 
-/// What was measured so far.
+/// Accumulated results of the propagation benchmark.
 #[derive(Debug, Default)]
 pub(super) struct Facts {
-    /// Every setting, in order.
+    /// One row per network configuration, in order.
     rows: Vec<Row>,
-    /// The worst loss for every number of places and every pattern.
+    /// The worst loss for each partition count and spending pattern.
     losses: Vec<Loss>,
     expectations: Expectations,
 }
@@ -75,7 +76,7 @@ impl Facts {
                 let what = format!("{name}: 99 % {what}, ms at p95");
                 self.expectations.at_most(what, measured, goal_ms);
             }
-            // Where people have to meet, somebody may stay at home.
+            // With only chance encounters, some phones may never be reached.
             if row.setting.links != Links::Meetings {
                 let what =
                     format!("{name}: everybody comes to {what}; waves that did not get so far");
@@ -99,7 +100,7 @@ impl Facts {
         self.losses.push(loss);
     }
 
-    /// One report of all of it.
+    /// Converts the results into a report with tables and a plot.
     pub(super) fn report(self, elapsed_ms: u64) -> Report {
         let rows = self.rows.iter().map(|row| {
             let mut value = json!(row);

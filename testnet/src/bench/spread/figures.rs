@@ -1,27 +1,27 @@
-//! The figures of one setting over all its seeds: how long news took, and what it moved.
+//! Aggregates propagation times and traffic for one network configuration over all seeds.
 
 use crate::bench::measure::Spread as Percentiles;
 use crate::sim::spread::{Links, Setting, Spread, Traffic, Wave};
 use serde::Serialize;
 
-/// Parts of all nodes whose times are told, percent.
+/// Coverage levels whose times are reported, in percent of all nodes.
 const PARTS: [u64; 4] = [50, 90, 99, 100];
-/// Parts of all nodes that a curve has points for, percent.
+/// Coverage levels plotted on the curve, in percent of all nodes.
 const CURVE: [u64; 13] = [1, 5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 99, 100];
 
-/// How long one kind of news took.
+/// Propagation times of one kind of record.
 #[derive(Clone, Debug, Serialize)]
 pub struct Reach {
-    /// How often it was measured.
+    /// Number of propagations (waves) measured.
     pub waves: u64,
-    /// How often it was given up before everybody had it.
+    /// Number of propagations that ended before reaching every node.
     pub unfinished: u64,
-    /// Milliseconds until 50, 90, 99 and 100 percent of the nodes had it: half of the waves were
-    /// not slower. None where a wave never came so far.
+    /// Median time to reach 50, 90, 99 and 100 % of the nodes, in milliseconds. `None` if any
+    /// propagation fell short of that level.
     pub p50_ms: [Option<u64>; 4],
-    /// The same for 95 of a hundred waves.
+    /// 95th percentile of the time to reach 50, 90, 99 and 100 % of the nodes, in milliseconds.
     pub p95_ms: [Option<u64>; 4],
-    /// Milliseconds and percent of the nodes, of the wave in the middle.
+    /// Median propagation curve, as (milliseconds, percent of nodes reached).
     pub curve: Vec<(u64, u64)>,
 }
 
@@ -42,24 +42,24 @@ impl Reach {
     }
 }
 
-/// One setting.
+/// Propagation results for one network configuration.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
-    /// What was measured.
+    /// The simulated network configuration.
     pub setting: Setting,
-    /// Links between the farthest two, the most of all seeds.
+    /// Largest network diameter over all seeds, in hops.
     pub diameter: u64,
-    /// A payment.
+    /// Propagation times of a payment.
     pub payment: Reach,
-    /// A proof, from the moment of the double spend.
+    /// Propagation times of a double-spend proof, measured from the double spend.
     pub proof: Reach,
-    /// Transmissions per phone and payment beyond those of a quiet minute, thousandths.
+    /// Transmissions per phone and payment above the idle baseline, in thousandths.
     pub payment_transmissions_thousandths: u64,
-    /// The bytes in them.
+    /// Bytes per phone and payment above the idle baseline.
     pub payment_bytes: u64,
-    /// Transmissions per phone in a quiet minute, thousandths.
+    /// Transmissions per phone in an idle minute, in thousandths.
     pub quiet_transmissions_thousandths: u64,
-    /// The bytes in them.
+    /// Bytes per phone in an idle minute.
     pub quiet_bytes: u64,
 }
 
@@ -91,7 +91,7 @@ impl Row {
         }
     }
 
-    /// What it is called.
+    /// Returns a label that describes the configuration.
     pub fn name(&self) -> String {
         let Setting { nodes, links, shape, loss_percent, .. } = self.setting;
         let shape = format!("{shape:?}").to_lowercase();
@@ -102,7 +102,7 @@ impl Row {
         }
     }
 
-    /// One line about it for people who wait.
+    /// Returns a one-line summary for progress output.
     pub fn line(&self) -> String {
         let ms = |reach: &Reach| reach.p95_ms[2].map_or("never".into(), |ms| format!("{ms} ms"));
         format!(

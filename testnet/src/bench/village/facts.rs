@@ -1,4 +1,4 @@
-//! What the bench of villages has measured, and what must hold of it.
+//! Results and targets of the simulator cost benchmark.
 
 use crate::bench::drawing::{self, Panel, Scale};
 use crate::sim::{Cost, Run};
@@ -7,20 +7,20 @@ use crate::town::report::{Report, Table};
 use serde::Serialize;
 use serde_json::json;
 
-/// The village that must be cheap: its phones and minutes.
+/// The reference run to which the CPU target applies: (phones, simulated minutes).
 const VILLAGE: (u32, u32) = (200, 60);
-/// Payments that it makes at least.
+/// Minimum number of payments in the reference run.
 const PAYMENTS_MIN: u64 = 1_000;
-/// Contacts that it has at least.
+/// Minimum number of radio contacts in the reference run.
 const CONTACTS_MIN: u64 = 20_000;
-/// Processor time that it costs at most, morning, calm and all, milliseconds.
+/// Maximum CPU time of the reference run, including setup and recovery, in milliseconds.
 const CPU_MS_MAX: u64 = 60_000;
-/// Signatures a second that the machine verifies for which that is said: others are slower or faster,
-/// and one and the same is at different times.
+/// Reference machine speed, in signature verifications per second. CPU time is scaled to it before
+/// the target is checked.
 const VERIFICATIONS_PER_S: u64 = 25_000;
-/// Memory of any run at most, bytes.
+/// Maximum memory of any run, in bytes.
 const MEMORY_BYTES_MAX: u64 = 8 << 30;
-/// What people are shown of a row.
+/// Columns of the results table.
 const COLUMNS: [&str; 16] = [
     "nodes as phones",
     "minutes as min",
@@ -40,42 +40,44 @@ const COLUMNS: [&str; 16] = [
     "violation",
 ];
 
-/// One size.
+/// Results of one simulator run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
-    /// Phones.
+    /// Number of phones.
     pub nodes: u32,
-    /// Virtual minutes.
+    /// Simulated duration, in minutes.
     pub minutes: u32,
-    /// Phones carry the payments of one in two to this power.
+    /// Shard size: each phone relays the payments of one in `2^scope_bits` authors.
     pub scope_bits: u8,
-    /// Payments that were signed.
+    /// Number of payments signed.
     pub payments: u64,
-    /// Payments that banks settled.
+    /// Number of payments settled.
     pub settled: u64,
-    /// Links that began.
+    /// Number of links established.
     pub contacts: u64,
-    /// Frames and copies of gossip.
+    /// Number of frames and gossip messages sent.
     pub transmissions: u64,
-    /// Faults that struck.
+    /// Number of faults injected.
     pub faults: u64,
-    /// Phones that were adversaries.
+    /// Number of adversarial phones.
     pub adversaries: u64,
-    /// Events of the simulation.
+    /// Number of simulator events processed.
     pub events: u64,
-    /// Making the world, milliseconds of processor time.
+    /// CPU time of the setup phase, in milliseconds.
     pub morning_ms: u64,
-    /// Its minutes.
+    /// CPU time of the main phase with faults, in milliseconds.
     pub storm_ms: u64,
-    /// The calm and the end of claims; 0 where they are left out.
+    /// CPU time of the recovery phase, claim expiry and final audit, in milliseconds. 0 if these
+    /// are skipped.
     pub after_ms: u64,
-    /// Its minutes, per phone and hour, microseconds.
+    /// CPU time of the main phase per phone and simulated hour, in microseconds.
     pub node_hour_us: u64,
-    /// The most memory at once.
+    /// Peak heap usage, in bytes.
     pub peak_bytes: u64,
-    /// Signatures that the machine verified in a second of processor time, before and after.
+    /// Machine speed in signature verifications per CPU second, averaged from before and after the
+    /// run.
     pub verifications_per_s: u64,
-    /// What was violated.
+    /// The invariant that the run violated, if any.
     pub violation: Option<String>,
 }
 
@@ -108,7 +110,7 @@ impl Row {
         self.morning_ms + self.storm_ms + self.after_ms
     }
 
-    /// One line about it for people who wait.
+    /// Returns a one-line summary for progress output.
     pub fn line(&self) -> String {
         format!(
             "{} phones: {} payments, {} contacts, {} ms of processor time, {} µs per phone and hour",
@@ -121,7 +123,7 @@ impl Row {
     }
 }
 
-/// What was measured so far.
+/// Accumulated results of the simulator cost benchmark.
 #[derive(Debug, Default)]
 pub(super) struct Facts {
     rows: Vec<Row>,
@@ -167,7 +169,7 @@ impl Facts {
         drawing::svg(&panels, &[("time", colours[0]), ("memory", colours[1])])
     }
 
-    /// One report of all of it.
+    /// Converts the results into a report with a table and a plot.
     pub(super) fn report(self, elapsed_ms: u64) -> Report {
         let facts = json!({ "villages": self.rows });
         let tables = vec![Table::of_list("", &facts["villages"], &COLUMNS)];

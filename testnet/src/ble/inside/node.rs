@@ -1,4 +1,5 @@
-//! Somebody's device in the guest: the real daemon, and the command line as its owner uses it.
+//! Controls a device in the Bluetooth test guest: a real `hundi` daemon, driven through its command
+//! line and local API.
 
 use crate::town::answers::{History, Row};
 use crate::town::expect::wait_until;
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// A device that runs.
+/// A running `hundi` daemon.
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) name: &'static str,
@@ -21,14 +22,14 @@ pub(super) struct Node {
     process: Process,
 }
 
-/// What a payment came to.
+/// Result of a `hundi pay` command.
 #[derive(Clone, Debug)]
 pub(super) struct Paid {
     pub(super) id: String,
     pub(super) state: String,
-    /// From the command to the answer.
+    /// Time from issuing the command to the response.
     pub(super) took: Duration,
-    /// How often the command was given.
+    /// Number of times the command was run.
     pub(super) attempts: u32,
 }
 
@@ -66,7 +67,7 @@ impl Node {
         self.until("its adapter is on", || Ok(self.status()?["bluetooth"]["state"] == "on"))
     }
 
-    /// Looks until something holds.
+    /// Polls until `holds` returns true. Names this node and `what` in the error.
     pub(super) fn until(&self, what: &str, holds: impl FnMut() -> Result<bool>) -> Result<()> {
         until(holds).with_context(|| format!("{}: {what}", self.name))
     }
@@ -75,7 +76,7 @@ impl Node {
         Ok(self.process.client().get("/v1/status")?)
     }
 
-    /// Tells the daemon something over its local API.
+    /// Posts a request to the daemon's local API, and discards the response.
     pub(super) fn tell(&self, path: &str, body: &Value) -> Result<()> {
         let _taken: Value = self.process.client().post(path, body)?;
         Ok(())
@@ -94,7 +95,7 @@ impl Node {
         Ok(address.to_string())
     }
 
-    /// Whether this device holds a proof against an author.
+    /// Returns whether this device holds a double-spend proof against `author`.
     pub(super) fn holds_proof(&self, author: &Value) -> Result<bool> {
         let status = self.status()?;
         Ok(status["proofs"].as_array().is_some_and(|proofs| proofs.contains(author)))
@@ -109,12 +110,12 @@ impl Node {
         Ok(self.rows()?.into_iter().find(|row| row.id == id))
     }
 
-    /// Asks for money by Bluetooth: what the payer scans.
+    /// Creates a payment request to be paid over Bluetooth. Returns the URI that the payer scans.
     pub(super) fn request(&self, amount: &str) -> Result<String> {
         self.ask(&["request", amount, "--memo", "tea", "--ble"])
     }
 
-    /// Asks for money, and shows nobody nearby.
+    /// Creates a payment request without advertising it over Bluetooth.
     pub(super) fn request_by_network(&self, amount: &str) -> Result<String> {
         self.ask(&["request", amount, "--memo", "tea"])
     }
@@ -124,7 +125,7 @@ impl Node {
         Ok(asked.uri)
     }
 
-    /// Pays on the command line; refused is an answer, too.
+    /// Runs `hundi pay`. A refusal by the payee is a normal result, not an error.
     pub(super) fn pay(&self, uri: &str, wait_s: u64) -> Result<Paid> {
         let start = Instant::now();
         let mut command = Command::new(&self.program);
@@ -138,15 +139,14 @@ impl Node {
         Ok(Paid { id: state.id, state: state.state, took, attempts: 1 })
     }
 
-    /// Pays and gets the receipt; as long as there is none it pays the same again, as the program
-    /// tells people to.
+    /// Pays, retrying as the CLI advises users to, and fails unless the payee's receipt arrives.
     pub(super) fn pay_received(&self, uri: &str) -> Result<Paid> {
         let paid = self.pay_answered(uri)?;
         ensure!(paid.state == "received", "{}: {}", self.name, paid.state);
         Ok(paid)
     }
 
-    /// Pays until there is a receipt or a refusal.
+    /// Retries a payment until the payee accepts or refuses it.
     fn pay_answered(&self, uri: &str) -> Result<Paid> {
         let start = Instant::now();
         let mut attempts = 0;
@@ -162,8 +162,8 @@ impl Node {
         }
     }
 
-    /// Pays once, and leaves the rest to the device: what the payee no longer shows itself for is
-    /// answered when the two meet as neighbours, which a search would keep from happening.
+    /// Pays once, then waits for the response without retrying. A payee that has stopped
+    /// advertising the request responds during a normal mesh sync, which another scan would block.
     pub(super) fn pay_once(&self, uri: &str) -> Result<Paid> {
         let start = Instant::now();
         let mut paid = self.pay(uri, SEARCH_S + 5)?;
@@ -185,7 +185,7 @@ impl Node {
     }
 }
 
-/// Looks until something holds, within what only a failure takes.
+/// Polls until `holds` returns true. The timeout is long enough that only a failure reaches it.
 pub(super) fn until(holds: impl FnMut() -> Result<bool>) -> Result<()> {
     let (took, _) = wait_until(holds, |held| *held)?;
     took.map(drop).with_context(|| format!("not within {} s", PATIENCE.as_secs()))

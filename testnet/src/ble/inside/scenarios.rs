@@ -1,5 +1,5 @@
-//! The scenarios, in the order in which they are played. Each starts the devices that it needs and
-//! stops them; who is out of another's reach is simply off meanwhile.
+//! The Bluetooth scenarios, in execution order. Each starts and stops its own devices. A device
+//! that should be out of range is switched off.
 
 mod air;
 mod bank;
@@ -15,13 +15,13 @@ use super::{Guest, Seen, last_logged, restart_bluetoothd};
 use anyhow::{Result, ensure};
 use std::time::SystemTime;
 
-/// What a payer's driver writes into its log when it is connected.
+/// Log text that the payer's Bluetooth driver writes when it connects.
 const CONNECTED: &str = "owner::connections: a connection ";
 
-/// How a scenario is played.
+/// A scenario's entry point.
 type Play = fn(&mut Guest) -> Result<Seen>;
 
-/// The scenarios of a machine, by name.
+/// Returns a machine's scenarios with their names.
 pub(super) fn of(machine: Machine) -> &'static [(&'static str, Play)] {
     match machine {
         Machine::Pair => PAIR,
@@ -58,7 +58,8 @@ const PAIR: &[(&str, Play)] = &[
     ("bank-settles", bank::settles),
 ];
 
-/// By QR code: asked for, paid, received on both devices, with no network at all.
+/// Pays a QR code request over Bluetooth with no network, and checks that both devices show it as
+/// received.
 fn pay(guest: &mut Guest, more: &[&str]) -> Result<Seen> {
     let (payer, payee) = guest.pair(more)?;
     let paid = payer.pay_received(&payee.request("12.50")?)?;
@@ -71,8 +72,8 @@ fn pay(guest: &mut Guest, more: &[&str]) -> Result<Seen> {
     Ok(format!("received after {ms} ms, attempts: {}", paid.attempts).into())
 }
 
-/// A request that somebody has answered already is refused to the next, signed. The first payer
-/// comes over the network, so that the session is still on the air for the second.
+/// Checks that the second payer of an already paid request gets a signed refusal. The first pays
+/// over the network, so that the request is still advertised over Bluetooth.
 fn refusal(guest: &mut Guest) -> Result<Seen> {
     let payee = guest.start("ravi", "hci0", &[])?;
     let uri = payee.request("3.00")?;
@@ -86,7 +87,7 @@ fn refusal(guest: &mut Guest) -> Result<Seen> {
     Ok(format!("refused after {} ms", refused.took.as_millis()).into())
 }
 
-/// A payment over the network; its payer stays, in contact.
+/// Pays a request over the network. Returns the payer's node, still running and connected.
 fn pay_by_network(guest: &mut Guest, payee: &Node, uri: &str, payer: &'static str) -> Result<Node> {
     let payer = guest.start_plain(payer, &["--reach", &payee.listens()?])?;
     payee.tell("/v1/reach", &serde_json::json!({ "reach": [payer.listens()?] }))?;
@@ -94,8 +95,7 @@ fn pay_by_network(guest: &mut Guest, payee: &Node, uri: &str, payer: &'static st
     Ok(payer)
 }
 
-/// Two who have never met: what one holds the other holds soon, and then they leave each other
-/// alone.
+/// Checks that two devices that have never been in contact sync their records over Bluetooth.
 fn strangers(guest: &mut Guest) -> Result<Seen> {
     let one = guest.start("ravi", "hci0", &[])?;
     let uri = one.request_by_network("1.00")?;
@@ -111,7 +111,8 @@ fn strangers(guest: &mut Guest) -> Result<Seen> {
     Ok(format!("the same {entries} entries after {} ms", took.as_millis()).into())
 }
 
-/// A traveller pays a shop of another village and leaves. The shop's neighbour gets the payment.
+/// Checks that a payment by a visitor from another village reaches the shop's neighbour after the
+/// visitor has left.
 fn traveller(guest: &mut Guest) -> Result<Seen> {
     let shop = guest.start("ravi", "hci0", &["--village", "Rampur"])?;
     let traveller = guest.start("mira", "hci1", &["--village", "Sitapur"])?;
@@ -127,8 +128,8 @@ fn traveller(guest: &mut Guest) -> Result<Seen> {
     Ok(format!("the neighbour has the same {entries} entries after {ms} ms").into())
 }
 
-/// With so many channels of BlueZ's attribute protocol: with several, notifications overtake each
-/// other.
+/// Makes three payments with `count` ATT channels (EATT). With several channels, notifications can
+/// arrive out of order.
 fn eatt(guest: &mut Guest, count: u32) -> Result<Seen> {
     restart_bluetoothd(Some(&channels(count)))?;
     let (payer, payee) = guest.pair(&["--gatt-only"])?;
@@ -141,21 +142,22 @@ fn eatt(guest: &mut Guest, count: u32) -> Result<Seen> {
     Ok("three payments".to_owned().into())
 }
 
-/// With three channels, the default of BlueZ before 5.67; then with one again, as in all the others.
+/// Tests three ATT channels, the default before BlueZ 5.67, then restores the single channel that
+/// the other scenarios use.
 fn eatt_on(guest: &mut Guest) -> Result<Seen> {
     let seen = eatt(guest, 3);
     restart_bluetoothd(Some(&channels(1)))?;
     seen
 }
 
-/// BlueZ's configuration for so many channels.
+/// Returns a BlueZ configuration with `count` ATT channels.
 fn channels(count: u32) -> String {
     format!("[GATT]\nChannels = {count}\n")
 }
 
-/// Payments one right after the other, each with a session and a connection of its own. For each
-/// bearer another pays: without the bank nobody pays more than 64 times. The daemon is a fresh one:
-/// what BlueZ keeps of earlier devices is not what is measured.
+/// Times consecutive payments, each on a new session and connection. Each transport uses a
+/// different payer, because a device can make only 64 payments without reaching the bank. Restarts
+/// `bluetoothd` first, so that its cache of earlier devices does not affect the times.
 fn times(guest: &mut Guest, bearer: &str, payer: &'static str, more: &[&str]) -> Result<Seen> {
     restart_bluetoothd(None)?;
     let payee = guest.start("ravi", "hci0", more)?;

@@ -1,6 +1,6 @@
-//! Damaged stores: files of a copy are flipped, zeroed, cut or removed while its program is off.
-//! Then the program must either refuse to start and name the damage, or start with everything that
-//! was acknowledged. It must not panic, and it must not lose anything in silence.
+//! Store corruption tests: flips a bit in, zeroes, truncates or deletes a file in a copy of a
+//! stopped process's store. The process must then either refuse to start and name the damaged
+//! store, or start with all acknowledged data. It must never panic or silently lose data.
 
 use super::facts::Facts;
 use super::town::{DEVICES, Town};
@@ -18,15 +18,17 @@ use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Bytes that are zeroed: a sector that the drive gave up.
+/// Number of bytes zeroed to simulate a bad sector.
 const SECTOR_BYTES: u64 = 512;
-/// Entries that are looked for in a damaged bank that starts; the audit counts all of them.
+/// Number of payments looked up individually after a corrupted bank starts. The audit counts all of
+/// them.
 const ENTRIES_LOOKED_AT: usize = 64;
 
-/// How a program ends that refuses: something is lacking, or something is not as it should be.
+/// Error texts of a clean refusal to start: exit status 1 (failed check) or 3 (missing
+/// prerequisite).
 const STATUSES: [&str; 2] = ["ended with exit status: 1:", "ended with exit status: 3:"];
 
-/// What is done to a file.
+/// A way of corrupting a file.
 #[derive(Clone, Copy, Debug)]
 enum Damage {
     Flip,
@@ -39,16 +41,16 @@ enum Damage {
 const DAMAGES: [Damage; 5] =
     [Damage::Flip, Damage::Zero, Damage::Truncate, Damage::Empty, Damage::Remove];
 
-/// What became of a program with a damaged store.
+/// Outcome of starting a process on a corrupted store.
 #[derive(Clone, Debug)]
 enum Verdict {
-    /// It did not start, and named the damage.
+    /// The process refused to start, and named the damaged store.
     Refused { said: String, salvaged: bool },
-    /// It started, with everything acknowledged.
+    /// The process started with all acknowledged data.
     Recovered,
-    /// It started, without something acknowledged.
+    /// The process started, but acknowledged data is missing.
     Lost(String),
-    /// Neither.
+    /// The process panicked, or exited without a clean refusal.
     EndedBadly(String),
 }
 
@@ -85,10 +87,11 @@ impl std::fmt::Display for Verdict {
     }
 }
 
-/// What must be in the directories that are copied and damaged.
+/// The data directories to copy and corrupt, with their expected contents.
 #[derive(Debug)]
 pub(super) struct Homes {
-    /// Each with the payments that its history must have; the gateway's has none.
+    /// Each directory with the payment IDs that its history must contain. The gateway's set is
+    /// empty.
     homes: Vec<(PathBuf, BTreeSet<String>)>,
     programs: (PathBuf, PathBuf),
     entries: Vec<Made>,
@@ -96,7 +99,8 @@ pub(super) struct Homes {
 }
 
 impl Homes {
-    /// Of a town that is about to stop, with what its people were told.
+    /// Records the expected contents of a still running cluster. `entries` are the payments that
+    /// the gateway acknowledged.
     pub(super) fn new(town: &Town, entries: &[Made]) -> Result<Self> {
         let mut homes = Vec::new();
         for device in &town.world.devices {
@@ -109,7 +113,7 @@ impl Homes {
         Ok(Self { homes, programs: town.world.programs(), entries, settled })
     }
 
-    /// Damages so many copies, one after the other, in `dir`.
+    /// Corrupts and tests `count` copies in `dir`, one at a time.
     pub(super) fn damage(
         &self,
         count: u64,
@@ -120,7 +124,7 @@ impl Homes {
     ) -> Result<()> {
         for number in 0..count {
             check_interrupted()?;
-            // The gateway every other time: it has two stores.
+            // Choose the gateway every other time, because it has two stores.
             let at = if number % 2 == 0 { DEVICES } else { below(dice, DEVICES as u64) as usize };
             let copy = dir.join(format!("damaged-{number}"));
             copy_dir(&self.homes[at].0, &copy)?;
@@ -135,7 +139,7 @@ impl Homes {
         Ok(())
     }
 
-    /// Starts the program on a damaged copy, and says what became of it.
+    /// Starts the process on a corrupted copy, and classifies the outcome.
     fn judge(&self, at: usize, copy: &Path, store: &Path, facts: &mut Facts) -> Result<Verdict> {
         let is_gateway = at == DEVICES;
         let program = if is_gateway { &self.programs.1 } else { &self.programs.0 };
@@ -157,7 +161,8 @@ impl Homes {
             (Err(error), _) => {
                 let error = format!("{error:#}");
                 let last = said.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-                // It ended of itself, with the status of a lack or a refusal, and named the file.
+                // A clean refusal has an expected exit status, and its last log line names the
+                // store.
                 let in_order = STATUSES.iter().any(|status| error.contains(status));
                 let named = last.contains(&store.display().to_string());
                 facts.panics += u64::from(panicked);
@@ -170,7 +175,7 @@ impl Homes {
         })
     }
 
-    /// Everything that the bank has settled is settled, and its audit holds.
+    /// Checks that the bank passes its audit and still has every settled payment.
     fn bank_is_whole(&self, process: &Process) -> Result<()> {
         let audit: Audit = process.client().get("/v1/audit")?;
         ensure!(audit.ok, "the audit finds {:?}", audit.findings);
@@ -184,7 +189,7 @@ impl Homes {
     }
 }
 
-/// Everything that the device's history had is there.
+/// Checks that the device's history still contains every expected payment.
 fn is_whole(process: &Process, expected: &BTreeSet<String>) -> Result<()> {
     let history: History = process.client().get("/v1/history")?;
     let found: BTreeSet<String> = history.payments.into_iter().map(|row| row.id).collect();
@@ -193,12 +198,13 @@ fn is_whole(process: &Process, expected: &BTreeSet<String>) -> Result<()> {
     Ok(())
 }
 
-/// Whether salvage reads what is left of a store.
+/// Returns whether the store can be opened in salvage mode.
 fn is_salvaged(store: &Path) -> bool {
     Store::open(store, StoreOptions { salvage: true, ..StoreOptions::default() }).is_ok()
 }
 
-/// Damages one file of one store below a home. Returns the store and what was done.
+/// Corrupts one random file in one of the stores under `home`. Returns the store's path and a
+/// description of the damage.
 fn damage_one(home: &Path, dice: &mut ChaCha8Rng) -> Result<(PathBuf, String)> {
     let stores: Vec<PathBuf> = ["store", "journal"]
         .map(|name| home.join(name))
@@ -235,7 +241,7 @@ fn apply(damage: Damage, path: &Path, at: u64, bytes: u64) -> std::io::Result<()
     }
 }
 
-/// The files below a directory, in an order that is the same in every run.
+/// Lists the files under a directory recursively, in sorted order.
 fn files(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut found = BTreeMap::new();
     let mut dirs = vec![dir.to_owned()];

@@ -1,4 +1,4 @@
-//! What a run of chaos came to, and what must hold of it.
+//! Counters and pass criteria of a chaos run.
 
 use super::instant::Histogram;
 use crate::town::expect::Expectations;
@@ -6,61 +6,64 @@ use crate::town::report::{Report, Table};
 use serde::Serialize;
 use serde_json::json;
 
-/// What is shown of what was lost or contradicted, at most.
+/// Maximum number of failure messages kept for the report.
 const FAILURES_MAX: usize = 20;
-/// Kills of a hundred that must fall between persist and acknowledgement.
+/// Minimum percentage of kills that must fall between a write and its acknowledgement.
 pub(super) const BETWEEN_PERCENT_MIN: u64 = 30;
 
-/// What happened, counted while it ran.
+/// Counters collected during a chaos run.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Facts {
-    /// Programs killed with SIGKILL under load, one at a time.
+    /// Processes killed with SIGKILL under load, one at a time.
     pub(super) kills: u64,
-    /// Programs stopped with SIGSTOP under load, and continued.
+    /// Processes paused with SIGSTOP under load, and resumed.
     pub(super) stops: u64,
-    /// Power cuts under the whole town.
+    /// Power cuts of the whole cluster.
     pub(super) power_cuts: u64,
-    /// Programs that met a full disk and ended, naming it.
+    /// Processes that exited on a full disk.
     pub(super) disk_full: u64,
-    /// Stores that were damaged on purpose.
+    /// Stores that were deliberately corrupted.
     pub(super) corruptions: u64,
-    /// Of them: the program refused to start, and named the damage.
+    /// Corruptions after which the process refused to start and named the damaged store.
     #[serde(rename = "corruptions_refused")]
     pub(super) refused: u64,
-    /// Of them: it started, with everything acknowledged.
+    /// Corruptions after which the process started with all acknowledged data.
     #[serde(rename = "corruptions_recovered")]
     pub(super) recovered: u64,
-    /// Of them: neither, which must not be.
+    /// Corruptions after which the process neither started nor refused cleanly. Must be 0.
     pub(super) ended_badly: u64,
-    /// Of those that were refused: salvage reads what is left.
+    /// Refused stores that could still be opened in salvage mode.
     #[serde(rename = "corruptions_salvaged")]
     pub(super) salvaged: u64,
-    /// Programs that panicked, and programs in which a panic of the index was caught.
+    /// Processes that panicked and failed to start.
     pub(super) panics: u64,
+    /// Processes that caught a panic in the store's index, and recovered.
     pub(super) panics_caught: u64,
-    /// Programs that ended on a full disk without naming it.
+    /// Processes that exited on a full disk without reporting the cause.
     pub(super) disk_full_unnamed: u64,
-    /// Acknowledged things that were not there afterwards.
+    /// Acknowledged writes that were missing afterwards.
     pub(super) lost: u64,
-    /// Things that contradict each other: proofs, findings of audits and checks, torn batches.
+    /// Inconsistencies: double-spend proofs, audit and store check findings, and partly written
+    /// batches.
     pub(super) contradictions: u64,
-    /// Programs that did not start again.
+    /// Processes that failed to restart.
     pub(super) unopened: u64,
-    /// Audits and checks of stores that found nothing, and how many there were.
+    /// Audits and store checks that passed, out of `audits`.
     pub(super) audits_ok: u64,
     pub(super) audits: u64,
-    /// When kills fell.
+    /// Timing of the kills relative to in-flight requests.
     #[serde(skip)]
     pub(super) histogram: Histogram,
-    /// Payments that devices acknowledged, those among them that the payee's acceptance reached in time, and entries
-    /// that the gateway acknowledged.
+    /// Payments acknowledged by devices.
     pub(super) payments: u64,
+    /// Acknowledged payments for which the payer also saw the payee's acceptance.
     #[serde(rename = "payments_received")]
     pub(super) received: u64,
+    /// Payments submitted directly to the gateway and acknowledged by it.
     pub(super) entries: u64,
-    /// What this machine does not let us do.
+    /// Faults that were skipped because this machine does not support them.
     pub(super) left_out: Vec<String>,
-    /// The first things that went wrong, in words.
+    /// Messages of the first `FAILURES_MAX` failures.
     pub(super) failures: Vec<String>,
 }
 
@@ -79,21 +82,21 @@ impl Facts {
         }
     }
 
-    /// Counts an audit or a check.
+    /// Records the findings of an audit or a store check.
     pub(super) fn audit(&mut self, findings: &[String], what: &str) {
         self.audits += 1;
         self.audits_ok += u64::from(findings.is_empty());
         self.expect_no_contradiction(findings.is_empty(), &format!("{what}: {findings:?}"));
     }
 
-    /// Keeps in words what went wrong.
+    /// Records a failure message, unless the limit has been reached.
     pub(super) fn fail(&mut self, what: String) {
         if self.failures.len() < FAILURES_MAX {
             self.failures.push(what);
         }
     }
 
-    /// One report of all of it, and of what was expected meanwhile.
+    /// Adds the pass criteria to `expectations`, and builds the report.
     pub(super) fn report(
         self,
         seed: u64,

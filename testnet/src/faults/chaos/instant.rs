@@ -1,34 +1,35 @@
-//! When a kill fell: aimed at by watching a store's segment grow, and judged afterwards by what the
-//! client had been told and what is in the store once it is open again.
+//! Timing of kills relative to in-flight requests. A kill is aimed by watching the store's segment
+//! files grow, and classified after the restart by comparing the client's responses with the
+//! store's contents.
 
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 
-/// Upper ends of the histogram's rows, microseconds from sending a request to the kill. What took
-/// longer is in one row more.
+/// Upper bounds of the histogram buckets, in microseconds from sending a request to the kill. One
+/// more bucket holds longer times.
 const ROWS_US: [u64; 9] = [250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000];
 
-/// Where a kill fell.
+/// State of the victim's latest request at the time of a kill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Instant {
-    /// Nothing that had been asked was unanswered.
+    /// No request was in flight.
     Idle,
-    /// Something was asked, and it is not in the store.
+    /// A request was in flight, and had not been persisted.
     BeforePersist,
-    /// Something was asked and not answered, and it is in the store.
+    /// A request had been persisted, but not acknowledged.
     BeforeAcknowledgement,
 }
 
-/// One row of the histogram.
+/// Kill counts in one histogram bucket.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 struct Row {
     before_persist: u64,
     before_acknowledgement: u64,
 }
 
-/// Kills by their instants.
+/// Kill counts by request state and time since the request.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Histogram {
     idle: u64,
@@ -36,7 +37,7 @@ pub(super) struct Histogram {
 }
 
 impl Histogram {
-    /// Counts a kill, so long after the request was sent that it cut off.
+    /// Records a kill that came `since` after the interrupted request was sent.
     pub(super) fn count(&mut self, instant: Instant, since: Duration) {
         let us = u64::try_from(since.as_micros()).unwrap_or(u64::MAX);
         let row = &mut self.rows[ROWS_US.iter().take_while(|end| us >= **end).count()];
@@ -47,12 +48,12 @@ impl Histogram {
         }
     }
 
-    /// Kills between persist and acknowledgement.
+    /// Returns the number of kills between a write and its acknowledgement.
     pub(super) fn before_acknowledgement(&self) -> u64 {
         self.rows.iter().map(|row| row.before_acknowledgement).sum()
     }
 
-    /// For programs: a row's end is none where it has none.
+    /// Returns the histogram as JSON. The last bucket's `until_us` is null.
     pub(super) fn to_json(&self) -> Value {
         let ends = ROWS_US.iter().map(Some).chain([None]);
         let rows = self.rows.iter().zip(ends).map(|(row, end)| {
@@ -67,8 +68,8 @@ impl Histogram {
     }
 }
 
-/// Bytes of a store's segments: it grows when a batch is written, before that is synced, indexed
-/// and acknowledged.
+/// Returns the total size of a store's segment files. It grows when a batch is written, before the
+/// batch is synced, indexed and acknowledged.
 pub(super) fn segment_bytes(store: &Path) -> u64 {
     let Ok(segments) = std::fs::read_dir(store.join("segments")) else { return 0 };
     segments.flatten().filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()

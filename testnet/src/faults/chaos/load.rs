@@ -1,5 +1,6 @@
-//! The load: every device pays others as fast as it can, and a client hands batches of payments in
-//! at the gateway. Each keeps what it was told, and when it asked what was never answered.
+//! Load for the chaos test: every device pays the others as fast as it can, and a client submits
+//! payment batches to the gateway. Each client records its acknowledgements, and the time of any
+//! unanswered request.
 
 use super::EACH_MINOR;
 use crate::town::answers::{Request, Row, Signed};
@@ -13,7 +14,7 @@ use serde_json::json;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-/// Payments of a batch that is handed in.
+/// Number of payments per batch submitted to the gateway.
 const BATCH: usize = 8;
 
 /// A payment that a device's API has acknowledged.
@@ -22,33 +23,33 @@ pub(super) struct Acknowledged {
     pub(super) payer: usize,
     pub(super) payee: usize,
     pub(super) id: String,
-    /// Whether the payer's device has shown the payee's acceptance.
+    /// Whether the payer's device has reported the payee's acceptance.
     pub(super) received: bool,
 }
 
-/// What one device was told.
+/// Responses recorded by one device's load client.
 #[derive(Debug, Default)]
 pub(super) struct Paid {
     pub(super) acknowledged: Vec<Acknowledged>,
-    /// When the payment was asked for that was never answered.
+    /// Send time of the payment request that got no response, if any.
     pub(super) unanswered: Option<Instant>,
 }
 
-/// What one client of the gateway was told.
+/// Responses recorded by the gateway's load client.
 #[derive(Debug, Default)]
 pub(super) struct HandedIn {
-    /// Everything that was handed in and answered.
+    /// Payments that the gateway acknowledged.
     pub(super) acknowledged: Vec<Made>,
-    /// The batch that was never answered, and when it was sent.
+    /// The batch that got no response, with its send time.
     pub(super) unanswered: Option<(Instant, Vec<Made>)>,
 }
 
-/// What tells the load about the victim, and the other way round.
+/// Flags shared between the load threads and the fault injector.
 #[derive(Debug, Default)]
 pub(super) struct Signals {
-    /// The victim has been asked for something.
+    /// Set once a request has been sent to the process targeted by the fault.
     pub(super) asked: AtomicBool,
-    /// The load ends.
+    /// Set to stop the load.
     pub(super) over: AtomicBool,
 }
 
@@ -64,7 +65,7 @@ impl Signals {
     }
 }
 
-/// Pays one after the other until it is over or its own device does not answer.
+/// Makes sequential payments until the load is stopped or the payer's device stops responding.
 pub(super) fn pay(clients: &[Client], payer: usize, victim: bool, signals: &Signals) -> Paid {
     let mut paid = Paid::default();
     for turn in 0.. {
@@ -74,7 +75,7 @@ pub(super) fn pay(clients: &[Client], payer: usize, victim: bool, signals: &Sign
         let payee = (payer + 1 + turn % (clients.len() - 1)) % clients.len();
         let ask = json!({ "amount_minor": EACH_MINOR, "currency": "INR", "expires_s": 3600 });
         let Ok(request) = clients[payee].post::<Request>("/v1/requests", &ask) else {
-            // The payee is gone; somebody else is not.
+            // This payee is down; try the next one.
             std::thread::sleep(LOOK_EVERY);
             continue;
         };
@@ -85,7 +86,7 @@ pub(super) fn pay(clients: &[Client], payer: usize, victim: bool, signals: &Sign
                 let received = is_received(&clients[payer], &id);
                 paid.acknowledged.push(Acknowledged { payer, payee, id, received });
             }
-            // Too many unsettled: the bank is about to settle some.
+            // Too many unsettled payments; wait for the bank to settle some.
             Err(ClientError::Refused { .. }) => std::thread::sleep(LOOK_EVERY),
             Err(_) => {
                 paid.unanswered = Some(sent);
@@ -96,7 +97,7 @@ pub(super) fn pay(clients: &[Client], payer: usize, victim: bool, signals: &Sign
     paid
 }
 
-/// Whether the payer's device shows the payee's acceptance already.
+/// Returns whether the payer's device already reports the payee's acceptance.
 fn is_received(payer: &Client, id: &str) -> bool {
     std::thread::sleep(LOOK_EVERY / 2);
     payer.get::<Row>(&format!("/v1/payments/{id}")).is_ok_and(|row| row.state == "received")
@@ -115,10 +116,10 @@ struct Line {
     outcome: Option<String>,
 }
 
-/// Hands in batch after batch until it is over or the gateway does not answer.
+/// Submits batches until the load is stopped or the gateway stops responding.
 ///
 /// # Errors
-/// When the gateway answers something else than that it has settled them.
+/// Fails if the gateway responds with any outcome other than settled.
 pub(super) fn hand_in(
     gateway: &Client,
     phones: &mut [Person; 2],
@@ -141,10 +142,10 @@ pub(super) fn hand_in(
     Ok(handed_in)
 }
 
-/// Hands in a batch; false when the gateway does not answer.
+/// Submits a batch. Returns `false` if the gateway is unreachable or returns a server error.
 ///
 /// # Errors
-/// When it answers something else than that it has settled all of it.
+/// Fails if the gateway responds without settling every payment.
 pub(super) fn is_settled(gateway: &Client, batch: &[Made]) -> Result<bool> {
     let body = container::encode(batch.iter().map(|it| it.item.as_slice())).context("a batch")?;
     let answer = match gateway.write::<Answer>("/v1/entries", &body) {

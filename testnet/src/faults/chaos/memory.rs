@@ -1,5 +1,5 @@
-//! What the clients were told, kept outside the programs: the measure for everything that is read
-//! from them later.
+//! Records every acknowledgement outside the processes under test, as the reference for checking
+//! their data after a fault.
 
 use super::facts::Facts;
 use super::load::{Acknowledged, HandedIn, Paid};
@@ -11,20 +11,20 @@ use hundi_people::Made;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Entries at the bank that are looked for after a restart besides those of the round: the newest
-/// of the earlier ones. In the end all of them are.
+/// Number of payments from earlier rounds that are rechecked at the bank after each restart. The
+/// final check covers all of them.
 const EARLIER_LOOKED_AT: usize = 32;
 
-/// Everything acknowledged so far.
+/// All writes acknowledged so far, and the requests that went unanswered.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
-    /// Payments between devices.
+    /// Acknowledged payments between devices.
     pub(super) paid: Vec<Acknowledged>,
-    /// Payments that are in a device's store although nobody was told.
+    /// IDs of payments that a device persisted but never acknowledged.
     pub(super) unacknowledged: BTreeSet<String>,
-    /// Entries that the gateway has settled.
+    /// Payments that the gateway acknowledged as settled.
     pub(super) settled: Vec<Made>,
-    /// Entries that were handed in and not answered for.
+    /// Payments submitted to the gateway that got no response.
     pub(super) unanswered: Vec<Made>,
 }
 
@@ -33,11 +33,11 @@ struct EntryAtBank {
     outcome: Option<String>,
 }
 
-/// What a device has made known of itself: its payments by id.
+/// A device's payment history, keyed by payment ID.
 pub(super) type History = BTreeMap<String, Row>;
 
 impl Memory {
-    /// Takes over what a round's load was told.
+    /// Records the responses from one round of load.
     pub(super) fn take(&mut self, paid: &[Paid], handed_in: &HandedIn) {
         self.paid.extend(paid.iter().flat_map(|one| one.acknowledged.iter().cloned()));
         self.settled.extend(handed_in.acknowledged.iter().cloned());
@@ -45,8 +45,8 @@ impl Memory {
         self.unanswered.extend(unanswered);
     }
 
-    /// Everything that a device acknowledged is in its history. Returns how many payments are there
-    /// that it had not acknowledged, and that were not known before.
+    /// Checks that a device's history has every payment it acknowledged. Returns the number of
+    /// newly found payments that it persisted without acknowledging.
     pub(super) fn check_device(
         &mut self,
         world: &World,
@@ -81,7 +81,7 @@ impl Memory {
         Ok(count)
     }
 
-    /// What the gateway settled last is settled still.
+    /// Checks that the most recently acknowledged payments are still settled at the gateway.
     pub(super) fn check_gateway(
         &self,
         world: &World,
@@ -96,7 +96,7 @@ impl Memory {
     }
 }
 
-/// Whether the bank has settled an entry.
+/// Returns whether the bank has settled a payment.
 pub(super) fn is_at_bank(world: &World, entry: &Made) -> Result<bool> {
     match world.gateway.client().get::<EntryAtBank>(&format!("/v1/entries/{}", entry.id)) {
         Ok(found) => Ok(found.outcome.as_deref() == Some("settled")),
@@ -105,7 +105,7 @@ pub(super) fn is_at_bank(world: &World, entry: &Made) -> Result<bool> {
     }
 }
 
-/// A device's payments.
+/// Fetches a device's payment history.
 pub(super) fn history(world: &World, device: usize) -> Result<History> {
     let rows = world.devices[device].history()?.payments;
     Ok(rows.into_iter().map(|row| (row.id.clone(), row)).collect())

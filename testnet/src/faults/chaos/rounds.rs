@@ -1,5 +1,5 @@
-//! The rough treatment: a program is killed, stopped, its disk is full, or the power goes under
-//! everybody. After each, what was acknowledged is looked for.
+//! Fault injection rounds: kills or pauses one process, or fills the disk or cuts the power for
+//! all. After each fault, checks that all acknowledged writes survived.
 
 use super::facts::Facts;
 use super::instant::{Instant, segment_bytes};
@@ -16,24 +16,24 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant as Clock};
 
-/// How long an aimed kill waits for the store to grow after the victim was asked.
+/// Maximum time that an aimed kill waits for the victim's store to grow.
 const GROWTH_DEADLINE: Duration = Duration::from_millis(200);
-/// Of ten kills, those that are aimed at the moment after the store has grown.
+/// Number of kills out of ten that are aimed at the moment just after a write to the store.
 const AIMED_OF_TEN: u64 = 7;
-/// An aimed kill falls so long after the growth, at most, microseconds.
+/// Maximum delay from the store growing to an aimed kill, in microseconds.
 const AIMED_SPREAD_US: u64 = 300;
-/// Another kill falls so long after the victim was asked for something, at most, microseconds.
+/// Maximum delay from the victim's first request to an unaimed kill, in microseconds.
 const SPREAD_US: u64 = 60_000;
-/// The longest stop, milliseconds.
+/// Maximum duration of a pause, in milliseconds.
 const STOP_MS: u64 = 700;
-/// One of so many kills is followed by a look at the directory before the program starts again.
+/// After one in this many kills, the victim's stores are checked offline before it restarts.
 const OFFLINE_EVERY: u64 = 3;
-/// Bytes that the full disk has left: some batches still fit.
+/// Free space left when the disk is filled, in bytes, so that a few more batches fit.
 const LEFT_BYTES: u64 = 512 << 10;
-/// As the programs have it when the machine lacks something.
+/// Exit status of the processes when a resource is missing.
 const EXIT_LACKS: i32 = 3;
 
-/// A town with what its people were told.
+/// State of a chaos run: the cluster, its acknowledged writes, the counters and the PRNG.
 pub(super) struct Chaos {
     pub(super) town: Town,
     pub(super) memory: Memory,
@@ -46,7 +46,7 @@ impl Chaos {
         self.dice.next_u64() % bound
     }
 
-    /// A device, or the gateway as often as two devices.
+    /// Picks a random process. The gateway is twice as likely as each device.
     fn draw_victim(&mut self) -> Victim {
         let drawn = self.below(DEVICES as u64 + 2);
         usize::try_from(drawn)
@@ -55,8 +55,8 @@ impl Chaos {
             .map_or(Victim::Gateway, Victim::Device)
     }
 
-    /// Kills somebody under load, at an instant that is random, or random after its store has
-    /// grown; and says where it fell.
+    /// Kills a random process under load, either at a random time or just after a write. Restarts
+    /// and checks it, and records the kill's timing.
     pub(super) fn kill(&mut self) -> Result<()> {
         let victim = self.draw_victim();
         let aimed = self.below(10) < AIMED_OF_TEN;
@@ -84,7 +84,7 @@ impl Chaos {
             Victim::Device(device) => paid[device].unanswered,
             Victim::Gateway => handed_in.unanswered.as_ref().map(|(sent, _)| *sent),
         };
-        // What was sent to a dead program was not cut off by its death.
+        // A request sent after the kill does not count as interrupted.
         let sent = sent.filter(|sent| *sent < struck);
         let stored = self.look_at(victim, &handed_in)?;
         let instant = match (sent, stored) {
@@ -97,8 +97,8 @@ impl Chaos {
         self.hand_in_again()
     }
 
-    /// Stops somebody under load with SIGSTOP and has it go on: nothing is lost, and what waited is
-    /// answered.
+    /// Pauses a random process under load with SIGSTOP, then resumes it. Checks that nothing is
+    /// lost and that pending requests complete.
     pub(super) fn stop(&mut self) -> Result<()> {
         let victim = self.draw_victim();
         let stopped = Duration::from_millis(1 + self.below(STOP_MS));
@@ -126,7 +126,7 @@ impl Chaos {
         Ok(())
     }
 
-    /// Cuts the power under everybody, under load.
+    /// Cuts the power to every process under load.
     pub(super) fn power_cut(&mut self) -> Result<()> {
         let Some(disk) = &self.town.disk else { return Ok(()) };
         let cutter = disk.cutter()?;
@@ -144,8 +144,8 @@ impl Chaos {
         self.all_again(&paid, &handed_in)
     }
 
-    /// Fills the disk under everybody. A program that cannot write any more must end and say so;
-    /// when there is room again everybody starts, with everything acknowledged.
+    /// Fills the shared disk under load. A process that cannot write must exit and report the
+    /// cause. Once space is freed, all must restart with their acknowledged data.
     pub(super) fn fill_disk(&mut self) -> Result<()> {
         if self.town.disk.is_none() {
             return Ok(());
@@ -171,7 +171,7 @@ impl Chaos {
         self.all_again(&paid, &handed_in)
     }
 
-    /// Everybody was down: all start again, and all are looked at.
+    /// Restarts and checks every process after a cluster-wide fault.
     fn all_again(&mut self, paid: &[Paid], handed_in: &HandedIn) -> Result<()> {
         self.memory.take(paid, handed_in);
         let everybody: Vec<Victim> = Town::everybody().collect();
@@ -180,7 +180,8 @@ impl Chaos {
         self.hand_in_again()
     }
 
-    /// A phone hands in again what was not answered before it goes on: a bank keeps little behind a gap.
+    /// Resubmits the unanswered payments before any new ones, as a phone would, because the bank
+    /// buffers few entries after a sequence gap.
     fn hand_in_again(&mut self) -> Result<()> {
         let unanswered = std::mem::take(&mut self.memory.unanswered);
         if !unanswered.is_empty() {
@@ -203,8 +204,8 @@ impl Chaos {
         self.town.gather()
     }
 
-    /// Looks for everything that a victim acknowledged. Returns whether what it was asked last and
-    /// did not answer is in its store.
+    /// Checks that a process still has everything it acknowledged. Returns whether its last,
+    /// unanswered request was persisted.
     fn look_at(&mut self, victim: Victim, handed_in: &HandedIn) -> Result<bool> {
         let Self { town, memory, facts, .. } = self;
         match victim {
@@ -234,8 +235,8 @@ fn wait_until_asked(signals: &Signals) -> Result<()> {
     Ok(())
 }
 
-/// Waits until a batch has been written to the store's segment, or not: the verdict on where the
-/// kill fell does not depend on it.
+/// Waits briefly for a batch to be written to the store's segment. Timing out is harmless, because
+/// the kill is classified independently.
 fn wait_for_growth(store: &Path) {
     let (before, deadline) = (segment_bytes(store), Clock::now() + GROWTH_DEADLINE);
     while segment_bytes(store) == before && Clock::now() < deadline {
@@ -250,10 +251,10 @@ fn kill_one(world: &mut World, victim: Victim) -> Result<()> {
     }
 }
 
-/// Who ended of itself, with which status, and the end of its log.
+/// A process that exited by itself: its name, exit code and log tail.
 type Ended = (String, Option<i32>, String);
 
-/// Waits until a program has ended, and a little longer for others.
+/// Waits until one process has exited, then briefly for any others.
 fn wait_for_ends(world: &mut World) -> Result<Vec<Ended>> {
     let deadline = Clock::now() + PATIENCE;
     while ended(world)?.is_empty() {

@@ -1,5 +1,5 @@
-//! The reckoning: everything that anybody signed is settled, once; histories, accounts, books and
-//! audits agree; nobody has contradicted itself.
+//! Final checks of a chaos run: every signed payment settles exactly once; histories, balances and
+//! audits agree; and no device has signed conflicting entries.
 
 use super::memory::{History, history, is_at_bank};
 use super::rounds::Chaos;
@@ -12,7 +12,7 @@ use anyhow::Result;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
-/// Entries that one request hands in.
+/// Number of payments per resubmission request.
 const PART: usize = 500;
 
 #[derive(Deserialize)]
@@ -20,7 +20,7 @@ struct Cases {
     cases: Vec<serde_json::Value>,
 }
 
-/// Waits until everything is settled, and compares.
+/// Waits until every payment has settled, then runs the final checks.
 pub(super) fn settle(chaos: &mut Chaos, expectations: &mut Expectations) -> Result<()> {
     hand_in_again(chaos, expectations)?;
     let world = &chaos.town.world;
@@ -30,7 +30,7 @@ pub(super) fn settle(chaos: &mut Chaos, expectations: &mut Expectations) -> Resu
         let unsettled = |rows: &History| rows.values().filter(|it| it.state != "settled").count();
         Ok(histories()?.iter().map(unsettled).sum::<usize>())
     })?;
-    // The bank may have settled one while its payee's device was dead: it hears of it later.
+    // A payee that was down during settlement receives the payment later.
     expectations.wait("payments made and not known to their payees, or the reverse", &0, || {
         let all = histories()?;
         Ok(payments(&all, "out").symmetric_difference(&payments(&all, "in")).count())
@@ -51,7 +51,7 @@ pub(super) fn settle(chaos: &mut Chaos, expectations: &mut Expectations) -> Resu
     check_money(chaos, &all, expectations)
 }
 
-/// What was never answered is handed in again: it settles once, whether or not it was there.
+/// Resubmits every payment, acknowledged or not. Each must settle exactly once.
 fn hand_in_again(chaos: &mut Chaos, expectations: &mut Expectations) -> Result<()> {
     let gateway = chaos.town.world.gateway.client();
     let unanswered = std::mem::take(&mut chaos.memory.unanswered);
@@ -70,7 +70,8 @@ fn payments(histories: &[History], direction: &str) -> BTreeSet<String> {
     rows.filter(|row| row.direction == direction).map(|row| row.id.clone()).collect()
 }
 
-/// One payment under every sequence number.
+/// Checks that each device's payments have consecutive sequence numbers, without gaps or
+/// duplicates.
 fn check_sequences(chaos: &mut Chaos, histories: &[History]) {
     for (device, rows) in histories.iter().enumerate() {
         let out = rows.values().filter(|row| row.direction == "out");
@@ -82,7 +83,8 @@ fn check_sequences(chaos: &mut Chaos, histories: &[History]) {
     }
 }
 
-/// Every account holds what it began with, less what it paid, and what it was paid.
+/// Checks that each balance equals its opening amount plus receipts minus payments, and that the
+/// bank's audit passes.
 fn check_money(
     chaos: &mut Chaos,
     histories: &[History],

@@ -1,6 +1,6 @@
-//! Who lives through it: devices with accounts, a gateway, and two phones whose payments a client
-//! hands in over HTTP. Where the machine lets us, all of their directories are on a disk of its own,
-//! whose power can be cut and which can be full; their logs are not.
+//! The cluster under chaos testing: devices with accounts, a gateway, and two scripted phones whose
+//! payments are submitted over HTTP. If the machine allows it, the data directories share a loop
+//! disk that can lose power or fill up. Logs are kept off that disk.
 
 use super::EACH_MINOR;
 use super::facts::Facts;
@@ -21,25 +21,25 @@ use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-/// Devices.
+/// Number of devices in the cluster.
 pub(super) const DEVICES: usize = 4;
-/// What every account begins with, and may promise, minor units.
+/// Opening balance and offline limit of every account, in minor units.
 pub(super) const FUND_MINOR: u64 = 100_000_000;
-/// Bytes of the disk: sparse, so that only what is written takes room.
+/// Size of the disk image, in bytes. The file is sparse.
 const DISK_BYTES: u64 = 512 << 20;
 const TOWN: Place = Place::At("town");
 
-/// Who is treated roughly.
+/// The process targeted by a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Victim {
     Device(usize),
     Gateway,
 }
 
-/// Everybody, and the ground they stand on.
+/// The processes under test, their accounts and their disk.
 #[derive(Debug)]
 pub(super) struct Town {
-    // Programs first, then the disk under them.
+    // Drop order: the processes must stop before their disk is unmounted.
     pub(super) world: World,
     pub(super) disk: Option<Disk>,
     pub(super) accounts: Vec<String>,
@@ -59,7 +59,7 @@ struct Audit {
 }
 
 impl Town {
-    /// Starts everybody in `dir`, with accounts and grants.
+    /// Starts the gateway and devices in `dir`, with accounts and spending grants.
     pub(super) fn start(dir: &Path, facts: &mut Facts) -> Result<Self> {
         let binaries = Binaries::find()?;
         let disk = match Disk::make(dir, DISK_BYTES) {
@@ -92,7 +92,7 @@ impl Town {
         Ok(Self { world, disk, accounts, phones, phone_accounts })
     }
 
-    /// Where a victim keeps what it acknowledges.
+    /// Returns the directory of the store that holds a process's acknowledged writes.
     pub(super) fn store(&self, victim: Victim) -> PathBuf {
         match victim {
             Victim::Device(device) => self.world.devices[device].dir.join("store"),
@@ -100,7 +100,8 @@ impl Town {
         }
     }
 
-    /// Has everybody pay while `during` is carried out, and returns what they were told.
+    /// Runs `during` while all load clients are paying. Returns its result and the clients'
+    /// recorded responses.
     pub(super) fn under_load<T>(
         &mut self,
         victim: Option<Victim>,
@@ -135,8 +136,8 @@ impl Town {
         })
     }
 
-    /// Starts somebody who was killed or has ended. Who comes back reaches nobody before
-    /// [`Town::gather`].
+    /// Restarts a process that was killed or has exited. It has no peers until
+    /// [`Cluster::reconnect`] is called.
     pub(super) fn start_again(&mut self, victim: Victim) -> Result<()> {
         match victim {
             Victim::Device(device) => self.world.turn_on(device),
@@ -144,18 +145,18 @@ impl Town {
         }
     }
 
-    /// Puts everybody into the town.
+    /// Connects all devices to each other and to the gateway.
     pub(super) fn gather(&mut self) -> Result<()> {
         place(&mut self.world)
     }
 
-    /// Everybody, devices first.
+    /// Returns every process, devices first.
     pub(super) fn everybody() -> impl Iterator<Item = Victim> {
         (0..DEVICES).map(Victim::Device).chain([Victim::Gateway])
     }
 
-    /// Looks at a victim's directory as it lies there, before its program does: the bank's own
-    /// audit, and the stores' own check.
+    /// Runs the store integrity checks, and for the gateway also the audit, on a stopped process's
+    /// directory.
     pub(super) fn look_offline(&self, victim: Victim, facts: &mut Facts) -> Result<()> {
         match victim {
             Victim::Device(device) => {
@@ -169,15 +170,15 @@ impl Town {
         }
     }
 
-    /// Stops everybody in order.
+    /// Shuts every process down cleanly.
     pub(super) fn stop(&mut self) -> Result<()> {
         self.world.turn_everybody_off()
     }
 }
 
-/// `hundi-gateway audit` of a directory whose gateway does not run.
+/// Runs `hundi-gateway audit` on a stopped gateway's directory.
 fn audit(program: &Path, dir: &Path, facts: &mut Facts) -> Result<()> {
-    // With findings the status is 1, and the finding is in its error.
+    // An audit with findings exits with status 1, and the error text contains them.
     let findings = match run_json::<Audit>(program, dir, &["audit"]) {
         Ok(audit) => audit.findings,
         Err(error) => vec![format!("{error:#}")],
@@ -186,7 +187,8 @@ fn audit(program: &Path, dir: &Path, facts: &mut Facts) -> Result<()> {
     Ok(())
 }
 
-/// A store's own check: every checksum, and the index both ways.
+/// Runs a store's integrity check: every checksum, and the index against the segments in both
+/// directions.
 fn check_store(dir: &Path, facts: &mut Facts) -> Result<()> {
     let (store, _) = Store::open(dir, StoreOptions::default())?;
     let check = store.check()?;
@@ -208,7 +210,7 @@ fn phones(world: &World) -> Result<[Person; 2]> {
     Ok([41, 42].map(|seed| Person::new(network, sealing, seed)))
 }
 
-/// Opens an account for a phone, with money and a grant.
+/// Opens a funded account for a phone, with a spending grant.
 fn open_account(world: &World, phone: &Person) -> Result<String> {
     let client = world.gateway.client();
     let account: Account =
@@ -225,5 +227,5 @@ fn open_account(world: &World, phone: &Person) -> Result<String> {
     Ok(account.account)
 }
 
-/// How many payments an account's limit lasts for: far more than any run makes.
+/// Each account's limit must cover far more payments than any run makes.
 const _: () = assert!(FUND_MINOR / EACH_MINOR > 500_000);

@@ -1,6 +1,6 @@
-//! What is written to the bank's store: the units of work of a real bank, each a function of its
-//! number, so that whoever cut the power can say what must be there. Customers join, promise money
-//! and are settled; some units are larger than a batch of the store and are staged in several.
+//! Power-cut workload for the bank's journal. A real bank produces a deterministic sequence of
+//! atomic commits (units of work), so the checker can recompute the expected contents. The commits
+//! enrol customers and settle payments; some are large enough to span several store batches.
 
 use super::contents::{Failure, Found, Load, Model};
 use super::writer::Said;
@@ -22,20 +22,21 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// When the bank opens, Unix seconds.
+/// Start time of the bank, in Unix seconds.
 const START: u32 = 1_000_000;
-/// Bytes of one batch here: small, so that large units are staged and cut in between.
+/// Maximum store batch size, in bytes. Small, so that large commits span several batches and can be
+/// cut between them.
 const BATCH_BYTES_MAX: usize = 16 * 1024;
-/// What the payer may promise, minor units.
+/// The payer's offline spending limit, in minor units.
 const LIMIT_MINOR: u64 = 1_000_000_000;
-/// One of so many units opens a crowd of accounts, which no batch holds.
+/// One in this many commits opens more accounts than fit in a single batch.
 const CROWD_EVERY: u64 = 13;
-/// Customers of a crowd.
+/// Number of accounts opened by an oversized commit.
 const CROWD: u8 = 24;
-/// One of so many units signs a bulletin.
+/// One in this many commits also signs a bulletin (the bank's heartbeat).
 const BULLETIN_EVERY: u64 = 5;
 
-/// A bank that does the same in every run.
+/// A bank driven by a deterministic script.
 struct Scenario {
     bank: Bank,
     keys: Keys,
@@ -53,7 +54,7 @@ impl Scenario {
         Ok(Self { bank, keys: secrets().keys(), payer, payee, done: 0 })
     }
 
-    /// The next unit of work.
+    /// Runs the next step of the script, and returns its commit.
     fn next(&mut self) -> Result<Unit> {
         self.done += 1;
         let n = self.done;
@@ -80,7 +81,8 @@ impl Scenario {
         Ok(unit)
     }
 
-    /// The first unit: certificates, the payer with its grant, and the payee.
+    /// Builds the first commit: the bank's certificates, the payer with a spending grant, and the
+    /// payee.
     fn found(&mut self, unit: &mut Unit) -> Result<()> {
         let network = self.bank.network().id();
         for input in secrets().founding(&network) {
@@ -116,7 +118,7 @@ impl Scenario {
         self.handle(unit, enrol)
     }
 
-    /// Decides one input, at a time and with entropy that follow from where the bank is.
+    /// Applies one input, with time and entropy derived from the position in the script.
     fn handle(&mut self, unit: &mut Unit, input: Input) -> Result<()> {
         let at = self.bank.events();
         let entropy = bytes_of(at);
@@ -127,14 +129,14 @@ impl Scenario {
     }
 }
 
-/// Bytes that follow from a number, and look random.
+/// Derives 32 pseudorandom bytes from a number.
 fn bytes_of(number: u64) -> [u8; 32] {
     let mut bytes = [0; 32];
     ChaCha8Rng::seed_from_u64(number).fill_bytes(&mut bytes);
     bytes
 }
 
-/// What the bank signs and opens with.
+/// Returns the test bank's signing and decryption keys.
 fn secrets() -> hundi_people::Bank {
     hundi_people::Bank::new(BANK, [4, 1, 2, 3])
 }
@@ -143,14 +145,14 @@ fn options(store: StoreOptions) -> Options {
     Options { store, batch_bytes_max: BATCH_BYTES_MAX }
 }
 
-/// The writing side.
+/// Appends the scripted commits to a journal.
 pub(super) struct Writing {
     scenario: Scenario,
     journal: Embedded,
 }
 
 impl Writing {
-    /// Opens the store and brings the bank to where the store is.
+    /// Opens the journal, and fast-forwards the script to match it.
     pub(super) fn open(dir: &Path, store: StoreOptions) -> Result<Self> {
         let mut scenario = Scenario::new()?;
         let network = scenario.bank.network().id();
@@ -175,7 +177,7 @@ impl Load for Writing {
     }
 }
 
-/// What must be in the bank's store.
+/// Model of the journal's expected contents.
 pub(super) struct Expected {
     scenario: Scenario,
     events: Vec<Event>,
@@ -184,13 +186,13 @@ pub(super) struct Expected {
 }
 
 impl Expected {
-    /// Of a store that is not there yet.
+    /// Creates the model of an empty journal.
     pub(super) fn new() -> Result<Self> {
         let (events, records) = (Vec::new(), BTreeMap::new());
         Ok(Self { scenario: Scenario::new()?, events, records, accounts: BTreeMap::new() })
     }
 
-    /// Does what the bank does until it has as many events as were found.
+    /// Advances the script until the model has at least `events` events.
     fn follow(&mut self, events: u64) -> Result<()> {
         while self.scenario.bank.events() < events {
             let unit = self.scenario.next()?;
@@ -205,7 +207,7 @@ impl Expected {
         Ok(())
     }
 
-    /// Compares everything that the store shows with what the bank has done so far.
+    /// Compares the journal with the model and audits it. Returns the first discrepancy, if any.
     fn compare(&self, journal: &Embedded, events: &[Event]) -> Result<Option<String>> {
         if events != self.events {
             return Ok(Some(format!("{} events, not those of whole units", events.len())));

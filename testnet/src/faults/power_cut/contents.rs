@@ -1,5 +1,5 @@
-//! What both stores have in this rig: a side that writes, numbered from 1, and a side that knows
-//! what must be there after so many; and what may be wrong when the power is back.
+//! Interfaces shared by both power-cut tests: a workload that writes batches numbered from 1, a
+//! model that verifies the store afterwards, and the possible failures.
 
 use super::writer::Said;
 use anyhow::Result;
@@ -7,49 +7,49 @@ use hundi_node::store::{OpenReport, Store};
 use std::path::Path;
 use thiserror::Error;
 
-/// The writing side of a store, in a process of its own.
+/// A workload that writes numbered batches to a store. Runs in the writer process.
 pub(super) trait Load {
-    /// The number of the last batch that is in the store.
+    /// Returns the number of the last batch in the store.
     fn done(&self) -> u64;
 
-    /// Writes the next batch durably. Returns whether space was given back on the way.
+    /// Writes the next batch durably. Returns whether compaction freed any space.
     fn write(&mut self) -> Result<bool>;
 }
 
-/// What must be in the store.
+/// A model of a store's expected contents.
 pub(super) trait Model {
-    /// The number of the last batch that was found.
+    /// Returns the number of the last verified batch.
     fn done(&self) -> u64;
 
-    /// Opens the store and compares: everything acknowledged, nothing that was never begun, every
-    /// batch whole.
+    /// Opens the store, and checks that it has every acknowledged batch, no batch that was never
+    /// begun, and no partial batch.
     fn verify(&mut self, dir: &Path, said: &Said) -> Result<Found, Failure>;
 }
 
-/// A store that is as it must be.
+/// Details of a store that passed verification.
 #[derive(Debug)]
 pub(super) struct Found {
-    /// The number of its last batch.
+    /// Number of the last batch in the store.
     pub(super) done: u64,
-    /// What opening had to do.
+    /// Recovery work done while opening the store.
     pub(super) opened: OpenReport,
 }
 
-/// What is wrong with a store.
+/// A way in which a store failed verification.
 #[derive(Debug, Error)]
 pub(super) enum Failure {
-    /// Something that was acknowledged is not there.
+    /// Acknowledged data is missing.
     #[error("lost: {0}")]
     Lost(String),
-    /// It does not open.
+    /// The store cannot be opened.
     #[error("does not open: {0}")]
     Unopened(String),
-    /// What is there does not fit together.
+    /// The store's contents are inconsistent.
     #[error("contradicts itself: {0}")]
     Contradiction(String),
 }
 
-/// What cannot be read although the store has opened does not fit together.
+/// Treats a read error in a successfully opened store as an inconsistency.
 impl From<anyhow::Error> for Failure {
     fn from(error: anyhow::Error) -> Self {
         Self::Contradiction(format!("{error:#}"))
@@ -57,7 +57,7 @@ impl From<anyhow::Error> for Failure {
 }
 
 impl Failure {
-    /// The store's own check of every checksum, and of its index.
+    /// Runs the store's integrity check of all checksums and the index.
     pub(super) fn from_check(store: &Store) -> Result<(), Self> {
         let check = store.check().map_err(|error| Self::Contradiction(error.to_string()))?;
         if check.findings_total == 0 {

@@ -1,5 +1,5 @@
-//! What is written to a device's store: batches of puts and deletes, each a function of its number,
-//! in segments so small that new ones and compaction are cut as well.
+//! Power-cut workload for a device's store: deterministic batches of puts and deletes. Segments are
+//! small, so that cuts also hit segment rollover and compaction.
 
 use super::contents::{Failure, Found, Load, Model};
 use super::writer::Said;
@@ -10,16 +10,16 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Where the number of the last batch stands.
+/// Subject and key under which the last batch's number is stored.
 const COUNTER: (&[u8], &[u8]) = (b"counter", b"batch");
-/// Bytes of a segment.
+/// Segment size, in bytes.
 const SEGMENT_BYTES: u64 = 64 * 1024;
-/// Bytes that are looked at for compaction after every batch.
+/// Compaction budget after each batch, in bytes.
 const COMPACTION_BYTES: u64 = 16 * 1024;
 
 type Contents = BTreeMap<(Vec<u8>, Vec<u8>), Vec<u8>>;
 
-/// Batch number `n`.
+/// Generates batch `n` deterministically.
 fn batch(n: u64) -> Vec<Write> {
     let mut dice = ChaCha8Rng::seed_from_u64(n);
     let mut below = |bound: u64| dice.next_u64() % bound;
@@ -51,14 +51,14 @@ fn count(store: &Store) -> Result<u64> {
     })
 }
 
-/// The writing side.
+/// Writes the generated batches to a device store.
 pub(super) struct Writing {
     store: Store,
     done: u64,
 }
 
 impl Writing {
-    /// Opens the store and goes on after what is there.
+    /// Opens the store, and resumes after its last batch.
     pub(super) fn open(dir: &Path, store: StoreOptions) -> Result<Self> {
         let (store, _) = Store::open(dir, options(store))?;
         let done = count(&store)?;
@@ -78,7 +78,7 @@ impl Load for Writing {
     }
 }
 
-/// What must be in the store.
+/// Model of the device store's expected contents.
 #[derive(Default)]
 pub(super) struct Expected {
     done: u64,

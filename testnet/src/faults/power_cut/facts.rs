@@ -1,4 +1,4 @@
-//! What the power cuts came to, and what must hold of it.
+//! Counters and pass criteria of the power-cut test.
 
 use super::Options;
 use super::contents::Failure;
@@ -8,10 +8,10 @@ use crate::town::report::{Report, Table};
 use serde::Serialize;
 use serde_json::json;
 
-/// What is shown of failures, at most.
+/// Maximum number of failure messages kept per store.
 const FAILURES_MAX: usize = 20;
 
-/// What people are shown of a store.
+/// Columns of the results table.
 const COLUMNS: [&str; 13] = [
     "store",
     "cuts",
@@ -28,38 +28,38 @@ const COLUMNS: [&str; 13] = [
     "contradictions",
 ];
 
-/// The cuts of one store.
+/// Power-cut counters for one store.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Counts {
-    /// Which store.
+    /// Kind of store: `node` or `journal`.
     pub store: &'static str,
-    /// Power cuts.
+    /// Number of power cuts.
     pub cuts: u64,
-    /// Writers that were killed while the power stayed.
+    /// Number of writers killed with the power on.
     pub kills: u64,
-    /// Of them, while a batch was in the store and not acknowledged, because the writer was held.
+    /// Cuts made while the writer was paused between writing a batch and acknowledging it.
     pub cuts_between_persist_and_ack: u64,
-    /// Batches that were acknowledged before a cut.
+    /// Batches acknowledged before a cut.
     pub acknowledged: u64,
-    /// Batches that were compared.
+    /// Batches verified after a cut.
     pub batches: u64,
-    /// Cuts after which a batch was there that had not been acknowledged.
+    /// Cuts after which the store contained an unacknowledged batch.
     pub unacknowledged_found: u64,
-    /// Cuts that tore a batch, which was cut off.
+    /// Cuts that left a partly written batch, which recovery truncated.
     pub torn_tails: u64,
-    /// Cuts after which the index lacked batches that the segments had.
+    /// Cuts after which the index had to replay batches from the segments.
     pub indexes_caught_up: u64,
-    /// Cuts after which the index was built anew.
+    /// Cuts after which the index was rebuilt.
     pub indexes_rebuilt: u64,
-    /// Times that space was given back before a cut or a kill.
+    /// Compactions that freed space before a cut or a kill.
     pub freed: u64,
-    /// Cuts that lost something acknowledged.
+    /// Cuts that lost acknowledged data.
     pub lost: u64,
-    /// Cuts after which the store did not open.
+    /// Cuts after which the store could not be opened.
     pub unopened: u64,
-    /// Cuts after which what was there did not fit together.
+    /// Cuts after which the store's contents were inconsistent.
     pub contradictions: u64,
-    /// The first failures, in words.
+    /// Messages of the first `FAILURES_MAX` failures.
     pub failures: Vec<String>,
 }
 
@@ -94,7 +94,7 @@ impl Counts {
     }
 }
 
-/// One report of both stores.
+/// Builds the report for both stores.
 pub(super) fn report(options: &Options, stores: [Counts; 2], elapsed_ms: u64) -> Report {
     let mut expectations = Expectations::default();
     stores.iter().for_each(|counts| counts.expect(&mut expectations));

@@ -1,6 +1,6 @@
-//! A process that writes to a store until its power is cut, saying how far it has come: `begin N`
-//! before a batch, `acknowledged N` after it, on a pipe that does not go through the disk. And the
-//! other end of that pipe.
+//! The writer process of the power-cut test, and the parent's handle to it. The writer prints
+//! `begin N` before each batch and `acknowledged N` after it, on a pipe that the power cut does not
+//! affect.
 
 use super::contents::{Failure, Load};
 use super::{StoreKind, books, device};
@@ -14,7 +14,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Where a writer stops for good: at the `times`-th batch that has come as far as `phase`.
+/// A point at which the writer pauses permanently: the `times`-th batch to reach `phase`.
 #[derive(Clone, Copy, Debug)]
 pub struct Hold {
     phase: Phase,
@@ -22,12 +22,12 @@ pub struct Hold {
 }
 
 impl Hold {
-    /// Between the segment and the index.
+    /// Pauses after the segment is durable, before the index is written.
     pub(super) fn before_index(times: u64) -> Self {
         Self { phase: Phase::SegmentDurable, times }
     }
 
-    /// Between the index and its barrier.
+    /// Pauses after the index is written, before it is synced.
     pub(super) fn before_barrier(times: u64) -> Self {
         Self { phase: Phase::IndexWritten, times }
     }
@@ -54,23 +54,24 @@ impl FromStr for Hold {
     }
 }
 
-/// How a writer writes.
+/// Options for the writer process.
 #[derive(Clone, Debug)]
 pub struct WriterOptions {
-    /// What kind of store.
+    /// Kind of store to write to.
     pub store: StoreKind,
-    /// Its directory.
+    /// Directory of the store.
     pub dir: PathBuf,
-    /// Whether anything is made durable before it is acknowledged.
+    /// Whether each batch is synced to disk before it is acknowledged.
     pub barrier: bool,
-    /// Where it stops.
+    /// Point at which to pause, if any.
     pub hold: Option<Hold>,
 }
 
-/// Writes until the process is stopped or the store fails, which it says.
+/// Writes batches until the process is killed or the store fails. Reports a store failure on
+/// standard output.
 ///
 /// # Errors
-/// When nobody listens.
+/// Fails if standard output is closed.
 pub fn write_until_stopped(options: WriterOptions) -> Result<()> {
     match write(options) {
         Ok(()) => Ok(()),
@@ -97,14 +98,15 @@ fn write(options: WriterOptions) -> Result<()> {
     }
 }
 
-/// Stops the committing thread for good, and says so.
+/// Returns a store observer that prints `holding` and blocks the committing thread permanently at
+/// `hold`.
 fn holding(hold: Hold) -> Observer {
     let times = AtomicU64::new(0);
     Arc::new(move |_, phase| {
         if phase == hold.phase && times.fetch_add(1, Ordering::Relaxed) + 1 == hold.times {
-            // Nobody listens: then there is nothing to stop for.
+            // Ignore errors: if the parent has gone, the read below returns at once.
             drop(say(format_args!("holding")));
-            // Returns when the other end is gone, and with it the reason to go on.
+            // Block until the parent closes the pipe, then exit.
             drop(std::io::stdin().read(&mut [0]));
             std::process::exit(0);
         }
@@ -116,30 +118,31 @@ fn say(what: std::fmt::Arguments<'_>) -> Result<()> {
     Ok(writeln!(out, "{what}").and_then(|()| out.flush())?)
 }
 
-/// What a writer has said.
+/// Progress reported by a writer process.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Said {
-    /// The last batch that was there before.
+    /// Number of the last batch in the store before this writer started.
     before: u64,
-    /// The last batch that it began.
+    /// Number of the last batch begun.
     pub(super) begun: u64,
-    /// The last that it acknowledged.
+    /// Number of the last batch acknowledged.
     pub(super) acknowledged: u64,
-    /// Times that space was given back.
+    /// Number of compactions that freed space.
     pub(super) freed: u64,
-    /// Whether it holds.
+    /// Whether the writer has reached its pause point.
     pub(super) held: bool,
-    /// Why it ended of itself.
+    /// The writer's error message, if it failed.
     pub(super) failed: Option<String>,
 }
 
 impl Said {
-    /// How many batches this writer has acknowledged.
+    /// Returns the number of batches acknowledged by this writer process.
     pub(super) fn acknowledged_here(&self) -> u64 {
         self.acknowledged - self.before
     }
 
-    /// Whether a store with so many batches keeps what was said.
+    /// Checks that a store with `found` batches has every acknowledged batch, and none that was
+    /// never begun.
     pub(super) fn is_kept_by(&self, found: u64) -> Result<(), Failure> {
         let Self { begun, acknowledged, .. } = self;
         if found < *acknowledged {
@@ -152,7 +155,7 @@ impl Said {
     }
 }
 
-/// A writer in a process of its own, killed when dropped.
+/// Handle to a writer process, which is killed on drop.
 pub(super) struct Writer {
     child: Child,
     _stdin: Option<ChildStdin>,
@@ -161,7 +164,7 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// Starts one that goes on after batch `done`.
+    /// Starts a writer on a store whose last batch is `done`.
     pub(super) fn start(options: &WriterOptions, done: u64) -> Result<Self> {
         let mut command = Command::new(paths::judges()?);
         command.arg("store-writer").arg(options.store.word()).arg(&options.dir);
@@ -171,7 +174,8 @@ impl Writer {
         if let Some(hold) = options.hold {
             command.arg("--hold").arg(hold.to_string());
         }
-        // What it has to say comes over the pipe; sled panics on its way out of a dead disk.
+        // Errors are reported on stdout. Discard stderr, because sled panics when it shuts down on
+        // a dead disk.
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.spawn().context("cannot start a writer")?;
         let output = child.stdout.take().context("a writer without output")?;
@@ -180,7 +184,7 @@ impl Writer {
         Ok(Self { child, _stdin: stdin, lines, said })
     }
 
-    /// Takes in one line; false at the end.
+    /// Reads and records one line of progress. Returns `false` at the end of the output.
     pub(super) fn hear(&mut self) -> bool {
         let Some(Ok(line)) = self.lines.next() else { return false };
         let (word, rest) = line.split_once(' ').unwrap_or((&line, ""));
@@ -194,13 +198,13 @@ impl Writer {
         true
     }
 
-    /// Hears until `count` more batches are acknowledged, or it holds or ends.
+    /// Reads progress until `count` more batches are acknowledged, or the writer pauses or exits.
     pub(super) fn hear_acknowledged(&mut self, count: u64) {
         let target = self.said.acknowledged + count;
         while self.said.acknowledged < target && !self.said.held && self.hear() {}
     }
 
-    /// Kills it, and takes in what it said before.
+    /// Kills the writer, and reads its remaining output.
     pub(super) fn kill(mut self) -> Result<Said> {
         self.child.kill().context("cannot kill a writer")?;
         while self.hear() {}
@@ -211,7 +215,7 @@ impl Writer {
 
 impl Drop for Writer {
     fn drop(&mut self) {
-        // It is gone already otherwise.
+        // Ignore errors: the process may already have exited.
         drop(self.child.kill());
         drop(self.child.wait());
     }

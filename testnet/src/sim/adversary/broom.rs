@@ -1,7 +1,9 @@
-//! Payers who use entries that move nothing. A sweeper has its bank decide many of them in places in
-//! which it has paid others, and shows them the checkpoint afterwards, so that they take what they
-//! hold for decided. A forker pays as everybody does, and then signs the next place of its log again
-//! and again, so that nobody carries what lies before it.
+//! Adversaries that abuse zero-amount log entries.
+//!
+//! A sweeper has its bank decide such entries with the sequence numbers of its earlier payments. It
+//! then shows the checkpoint to the payees, so that they treat their payments as decided. A forker
+//! pays normally, then signs many entries with its next sequence number, so that relays drop its
+//! earlier payments.
 
 use super::super::identity::START;
 use super::super::world::World;
@@ -15,16 +17,14 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
 use hundi_ledger::sync::TAG_ITEM;
 
-/// Entries of one sweep: one more than a checkpoint names.
+/// Zero-amount entries per sweep: one more than a bank checkpoint can list.
 const SWEEP: u32 = NAMES_DECIDED as u32 + 1;
-/// Payments that a sweeper makes before each sweep.
 const PAID: usize = 3;
-/// Sweeps of one run.
 const SWEEPS: u32 = 2;
-/// Times that a forker signs one place.
+/// Number of conflicting entries that a forker signs with one sequence number.
 const FORKS: u32 = 20;
 
-/// Where the next entry of a log goes.
+/// The position and running total at which a log's next entry starts.
 #[derive(Clone, Copy)]
 struct End {
     sequence: u32,
@@ -61,17 +61,17 @@ impl End {
     }
 }
 
-/// Pays, has its bank decide as many free entries as a checkpoint does not name any more, and shows
-/// the checkpoint to whom it has paid. Until then it keeps what its bank says to itself.
+/// Pays, has its bank decide more zero-amount entries than a checkpoint can list, then shows that
+/// checkpoint to the payees. Until then it withholds its own checkpoints.
 #[derive(Default)]
 pub(in super::super) struct Sweeper {
-    /// The log as its bank knows it.
+    /// End of the log branch that was submitted to the bank.
     swept: End,
-    /// The log as those know it who were paid since.
+    /// End of the log branch that payees have seen since the last sweep.
     paid: End,
     payments: Vec<(u32, Entry)>,
     sweeps: u32,
-    /// It shows the newest checkpoint.
+    /// Whether the sweeper has stopped withholding its checkpoint.
     shows: bool,
 }
 
@@ -103,7 +103,7 @@ impl Sweeper {
         Some(world.schemes.get_mut(&me)?.between(60_000, 300_000))
     }
 
-    /// Its bank decides free entries in the places of the payments.
+    /// Submits zero-amount entries to the bank that reuse the sequence numbers of the payments.
     fn sweep(&mut self, world: &mut World, me: u32) -> Option<()> {
         let identity = world.node(me).device.identity?;
         let mut items = Vec::new();
@@ -126,7 +126,7 @@ impl Sweeper {
         self.offer(world, me);
     }
 
-    /// Each payment to its payee, beside the checkpoint that has swept the ones before.
+    /// Offers each payment to its payee, if linked, with the checkpoint from the previous sweep.
     fn offer(&mut self, world: &mut World, me: u32) {
         for link in world.node(me).links.clone() {
             let Some(peer) = world.peer(me, link) else { continue };
@@ -138,7 +138,7 @@ impl Sweeper {
         }
     }
 
-    /// Nobody hears from it what its bank has decided, before it shows that itself.
+    /// Drops outgoing frames with the sweeper's own checkpoint until its first sweep.
     pub(super) fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         let own = world.node(me).device.identity.map(|it| it.author());
         let item = bytes.strip_prefix(&[TAG_ITEM]);
@@ -151,7 +151,7 @@ impl Sweeper {
     }
 }
 
-/// Pays as everybody does until it has paid a few, then signs the place behind them many times.
+/// Pays normally a few times, then signs many conflicting entries with its next sequence number.
 #[derive(Default)]
 pub(in super::super) struct Forker {
     forks: Vec<Entry>,
@@ -188,7 +188,7 @@ impl Forker {
     }
 }
 
-/// The end of the log that a node's own disk holds.
+/// Returns the end of `author`'s log as stored on node `me`.
 fn end_of(world: &mut World, me: u32, author: AuthorId) -> Option<End> {
     let network = world.network.id();
     let image = world.node(me).device.disk.image();

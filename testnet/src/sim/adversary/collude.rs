@@ -1,7 +1,7 @@
-//! A payer and its payees in one hand: several customers of a bank, of whom nobody knows that they
-//! belong together. The payer signs one place of its log for each of them, so that the guarantee
-//! has to pay; and a launderer pays strangers in the same place, while its payee sends the money
-//! back to it before anybody has seen both.
+//! An adversary that controls a payer and several payee accounts (mules), which the bank does not
+//! know to be related. The payer pays every mule with the same sequence number, so that the bank's
+//! guarantee must pay. The laundering variant also pays honest payees with that sequence number,
+//! while a mule refunds its payment before the double spend is detected.
 
 use super::super::identity::{Identity, START};
 use super::super::world::World;
@@ -14,14 +14,15 @@ use hundi_ledger::record::entry::Entry;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::request::PaymentRequest;
 
-/// Payees of its own.
+/// Number of payee accounts that the adversary controls.
 const MULES: u32 = 5;
-/// Numbers of their keys: above those of people.
+/// First key number for mules, above those of honest phones.
 const MULE_KEYS: u32 = 1 << 22;
-/// What empties the reserve, and what is then left for the guarantee, minor units.
+/// Payment amounts, in minor units. `LARGE` nearly empties the reserve, so that the `SMALL` ones
+/// draw on the guarantee.
 const LARGE: u64 = 9_900;
 const SMALL: u64 = 400;
-/// Entries that wait for a link.
+/// Maximum number of entries queued for the next link.
 const WAITING_MAX: usize = 64;
 
 pub(in super::super) struct Colluder {
@@ -53,7 +54,7 @@ impl Colluder {
         Some(world.schemes.get_mut(&me)?.between(30_000, 240_000))
     }
 
-    /// Its payees open accounts at its bank, each under a name of its own.
+    /// Opens a separate customer account for each mule at the adversary's bank.
     fn open_accounts(&mut self, world: &mut World, me: u32) {
         let bank = me % u32::from(world.scenario.banks);
         let Ok(currency) = Currency::new("INR") else { return };
@@ -65,7 +66,7 @@ impl Colluder {
             let (key, sealing) = (mule.author().key, mule.keys().sealing.public());
             let display_name = None;
             if !world.ask_bank(bank, Input::OpenCustomer { customer }) {
-                return self.mules.clear(); // Nobody is there: later.
+                return self.mules.clear(); // The bank is unavailable: retry later.
             }
             world.ask_bank(bank, Input::Enrol { customer, key, sealing, currency, display_name });
             world.truth.owners.insert(mule.author(), me);
@@ -74,7 +75,7 @@ impl Colluder {
         }
     }
 
-    /// Pays each of its payees in the same place.
+    /// Signs a payment to each mule, all with the same sequence number.
     fn sign(&mut self, world: &mut World, me: u32) {
         self.signed = true;
         let Some(identity) = world.node(me).device.identity else { return };
@@ -114,7 +115,8 @@ impl Colluder {
         forge::payment(world, identity, &place, minor, request)
     }
 
-    /// A stranger asks for money: a launderer pays everybody in the same place.
+    /// Handles a payment request. A launderer pays every request with the same sequence number; a
+    /// plain colluder ignores it.
     pub(super) fn request(
         &mut self,
         world: &mut World,
@@ -137,7 +139,7 @@ impl Colluder {
         true
     }
 
-    /// Tells the next one whom it meets what is to reach the bank.
+    /// Sends the queued entries to the peer, which relays them to the bank.
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         self.waiting.truncate(WAITING_MAX);
         for entry in std::mem::take(&mut self.waiting) {

@@ -1,9 +1,10 @@
-//! Keys that run twice: a phone copied with its keys, and a phone that goes back in time.
+//! Adversaries that sign from two states of one log: a cloned phone, and a phone restored from a
+//! backup.
 
 use super::super::disk::Image;
 use super::super::world::World;
 
-/// Copies an honest phone, keys and all, and lives on beside it.
+/// Clones an honest phone's disk and keys, and runs alongside the original.
 #[derive(Default)]
 pub(in super::super) struct ClonedPhone {
     copied: bool,
@@ -19,7 +20,7 @@ impl ClonedPhone {
         let phones: Vec<u32> = phones.map(|(node, _)| node).collect();
         let dice = world.schemes.get_mut(&me)?;
         if dice.percent(70) {
-            return Some(dice.between(60_000, 900_000)); // The phone is to have a history.
+            return Some(dice.between(60_000, 900_000)); // Wait, so that the victim has some history.
         }
         let victim = dice.pick(&phones)?;
         let victim = &world.nodes[victim as usize].device;
@@ -34,7 +35,7 @@ impl ClonedPhone {
     }
 }
 
-/// Keeps a copy of its own disk and goes back to it, with its keys.
+/// Alternately backs up its own disk and rolls back to that backup, keeping its keys.
 #[derive(Default)]
 pub(in super::super) struct RestoredBackup {
     backup: Option<Image>,

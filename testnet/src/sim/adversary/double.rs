@@ -1,5 +1,5 @@
-//! The double-spender: one sequence number, several payees. How each of them hears of its payment
-//! is thrown anew every time: from the spender itself, from a stranger, or both.
+//! The double spender, which pays several payees with one sequence number. Each payment is
+//! delivered directly, through a relay, or both, chosen at random.
 
 use super::super::identity::START;
 use super::super::world::World;
@@ -8,12 +8,12 @@ use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::record::entry::{Entry, SignedHeader};
 use hundi_ledger::request::PaymentRequest;
 
-/// Minor units of every payment that is signed twice.
+/// Amount paid for a request that names none, in minor units.
 const MINOR: u64 = 40;
-/// Frames that wait for a link.
+/// Maximum number of payments queued for delivery.
 const WAITING_MAX: usize = 64;
 
-/// How a payee is to hear of a payment.
+/// The route by which a payment reaches its payee.
 #[derive(Clone, Copy)]
 enum Way {
     Offer,
@@ -22,7 +22,7 @@ enum Way {
 
 #[derive(Default)]
 pub(in super::super) struct DoubleSpender {
-    /// Requests that are to be paid with one sequence number.
+    /// Requests that will all be paid with the same sequence number.
     asked: Vec<(u32, PaymentRequest)>,
     sequence: u32,
     previous: Option<(Hash, SignedHeader)>,
@@ -46,7 +46,8 @@ impl DoubleSpender {
         true
     }
 
-    /// Pays everybody who has asked, each as if there were no other.
+    /// Signs a payment for each pending request, all with the same sequence number and starting
+    /// total.
     fn sign(&mut self, world: &mut World, me: u32) {
         let Some(identity) = world.node(me).device.identity else { return };
         let time = START + (world.now_ms() / 1000) as u32;
@@ -101,7 +102,7 @@ impl DoubleSpender {
         self.deliver(world, me, link);
     }
 
-    /// Sends what may go over a link.
+    /// Sends the queued payments whose route matches the link's peer.
     fn deliver(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(peer) = world.peer(me, link) else { return };
         let mut kept = Vec::new();

@@ -1,5 +1,5 @@
-//! Floods: from somebody without a certificate, who may cost others little, from somebody with one,
-//! whose window is the bound, and from somebody whose bank speaks for it.
+//! Flooding adversaries: one that sends garbage and entries of unenrolled keys, one that sends
+//! entries of its enrolled key, and one that makes its bank sign many freezes.
 
 use super::super::identity::{Identity, START};
 use super::super::world::World;
@@ -9,18 +9,18 @@ use hundi_ledger::id::{BankNumber, Hash, Serial};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::freeze::FreezeReason;
 
-/// Frames in one moment.
+/// Frames sent per link on each tick.
 const FRAMES: u64 = 12;
-/// Keys of a crowd: a phone that keeps one author in four has more of them outside its scope than it
-/// keeps anything of.
+/// Number of keys that a crowder enrols. For a phone that replicates one author in four, those
+/// outside its scope exceed the number of such authors that it can store.
 const CROWD_MAX: u32 = 360;
 const CROWD_AT_ONCE: u32 = 40;
-/// Numbers of their keys: above those of other adversaries.
+/// First key number for a crowder's keys, above those of other adversaries.
 const CROWD_KEYS: u32 = 1 << 23;
-/// Numbers of keys that no bank knows.
+/// First key number for keys that are not enrolled at any bank.
 const UNKNOWN_KEYS: u32 = 1 << 20;
 
-/// Sends bytes that mean nothing, and entries of keys that nobody knows.
+/// Sends random bytes, and entries signed by unenrolled keys.
 pub(in super::super) struct Flooder;
 
 impl Flooder {
@@ -45,7 +45,8 @@ impl Flooder {
     }
 }
 
-/// Signs what nobody will ever settle: beyond the window, and one place again and again.
+/// Floods peers with entries that can never settle: their sequence numbers are reused, or beyond
+/// the window that relays store.
 #[derive(Default)]
 pub(in super::super) struct CertifiedFlooder {
     sequence: u32,
@@ -64,7 +65,8 @@ impl CertifiedFlooder {
         let Some(identity) = world.node(me).device.identity else { return };
         for _ in 0..FRAMES {
             let Some(dice) = world.schemes.get_mut(&me) else { return };
-            // Half of them in a row, far beyond the window; the others anywhere below.
+            // Half use increasing sequence numbers that outrun the relay window; the rest use
+            // random low ones.
             let sequence = if dice.percent(50) {
                 self.sequence += 1;
                 self.sequence
@@ -77,8 +79,8 @@ impl CertifiedFlooder {
     }
 }
 
-/// Enrols key after key and reports each as lost. A phone that carries little for others holds every
-/// freeze all the same, and is to have no room for those who pay.
+/// Enrols many keys and reports each as lost. Even small phones store every freeze, so the attack
+/// tries to leave them no room for real payers.
 #[derive(Default)]
 pub(in super::super) struct Crowder {
     enrolled: u32,
@@ -95,7 +97,7 @@ impl Crowder {
             let display_name = None;
             let enrol = Input::Enrol { customer, key: author, sealing, currency, display_name };
             if !world.ask_bank(bank, enrol) {
-                break; // Nobody is there: later.
+                break; // The bank is unavailable: retry later.
             }
             world.truth.owners.insert(lost.author(), me);
             world.truth.unsafe_keys.insert(lost.author());
@@ -107,7 +109,7 @@ impl Crowder {
     }
 }
 
-/// An entry that pays nobody in particular.
+/// Forges a payment from `identity` to itself, with a random amount and previous hash.
 fn entry(
     world: &mut World,
     me: u32,

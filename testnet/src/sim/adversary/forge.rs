@@ -1,4 +1,5 @@
-//! Entries signed by hand, whatever they say: for adversaries that do not keep the rules of a log.
+//! Builds and signs arbitrary log entries without the engine, for adversaries that break the log's
+//! rules.
 
 use super::super::identity::{Identity, bank};
 use super::super::world::World;
@@ -16,19 +17,19 @@ use hundi_ledger::seal::{self, ContentKey};
 use hundi_ledger::sync::TAG_ITEM;
 
 const TAG_OFFER: u8 = 16;
-/// As long as the body of a request for a grant.
+/// Body size of a zero-amount entry, equal to that of a grant request.
 const FREE_BODY_BYTES: usize = 80;
 
-/// Where in its log, and what of its grant, an entry says to be.
+/// Header fields of a forged entry: its position in the log and in its grant's spending.
 #[derive(Clone, Debug)]
 pub(super) struct Place {
     pub(super) sequence: u32,
     pub(super) previous: Hash,
     pub(super) serial: Serial,
-    /// Where the claimed interval starts, minor units.
+    /// Running total before this entry, in minor units.
     pub(super) start: u64,
     pub(super) time: u32,
-    /// Sealed under a key that the bank does not derive.
+    /// Whether to encrypt the body with a key that the bank cannot derive.
     pub(super) wrong_key: bool,
 }
 
@@ -41,7 +42,7 @@ impl Place {
     }
 }
 
-/// A payment at a place, of so much, to whoever made the request.
+/// Signs a payment of `minor` units to the payee of `request`.
 pub(super) fn payment(
     world: &World,
     identity: Identity,
@@ -60,7 +61,7 @@ pub(super) fn payment(
     sign(world, identity, place, minor, &plaintext, &request.payee_sealing)
 }
 
-/// A refund that spends nothing: it moves what `original` paid to its author back to its payer.
+/// Signs a refund of all of `original` to its payer. The refund spends nothing from a grant.
 pub(super) fn refund(
     world: &World,
     identity: Identity,
@@ -81,7 +82,7 @@ pub(super) fn refund(
     sign(world, identity, &place, 0, &plaintext, payer_sealing)
 }
 
-/// An entry that moves nothing, and that nobody can open. Each mark makes another one.
+/// Signs a zero-amount entry with an undecryptable body. Each `mark` yields a different entry.
 pub(super) fn free(world: &World, identity: Identity, place: &Place, mark: u8) -> Option<Entry> {
     let (network, keys) = (world.network.id(), identity.keys());
     let body = vec![mark; FREE_BODY_BYTES];
@@ -136,7 +137,7 @@ fn sign(
     Some(Entry::sign(&network, header, body, &keys.signing).ok()?.into_inner())
 }
 
-/// The request that a payee with these keys would show.
+/// Builds a payment request from `payee`, without an amount.
 pub(super) fn request(world: &World, payee: Identity, time: u32) -> Option<PaymentRequest> {
     Some(PaymentRequest {
         version: VERSION,
@@ -152,12 +153,13 @@ pub(super) fn request(world: &World, payee: Identity, time: u32) -> Option<Payme
     })
 }
 
-/// A frame that carries an entry.
+/// Encodes an entry as an item frame.
 pub(super) fn as_item(entry: &Entry) -> Vec<u8> {
     [&[TAG_ITEM], Item::Entry(entry.clone()).encode().as_slice()].concat()
 }
 
-/// A frame that offers an entry to its payee, with what the node's own disk has to back it.
+/// Encodes an entry as an offer frame for its payee, with the certificates, grants and checkpoint
+/// on node `me`'s disk.
 pub(super) fn as_offer(
     world: &mut World,
     me: u32,

@@ -1,6 +1,6 @@
-//! Somebody inside a bank: a second instance of it, from a copy of its books and with its keys,
-//! signs other records under the versions that the first one signs as well, and shows them to a
-//! part of the mesh.
+//! An insider attack: a second instance of a bank (its twin) runs from a copy of the journal and
+//! keys. It signs different records with the same versions as the real bank, and sends them to part
+//! of the mesh.
 
 use super::super::bank::Host;
 use super::super::random::{Dice, Purpose};
@@ -9,9 +9,9 @@ use hundi_journal::input::Input;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::sync::TAG_ITEM;
 
-/// Records that wait for somebody to be shown to.
+/// Maximum number of the twin's records kept for sending.
 const RECORDS_MAX: usize = 128;
-/// Streams of twins stand above those of devices and below those of banks.
+/// First PRNG stream number for twins: above those of devices and below those of banks.
 const TWINS: u32 = 1 << 23;
 
 #[derive(Default)]
@@ -28,7 +28,7 @@ impl TwoFacedBank {
         if let Some(twin) = &mut self.twin {
             let now_ms = world.now_ms();
             let entries = Self::entries(world, me, twin);
-            // It has no scruples about what the other instance has signed.
+            // `Resume` makes the twin keep signing, whatever the real bank has signed.
             for input in [Input::Resume, Input::Submit { items: entries }, Input::Bulletin] {
                 twin.handle(now_ms, input, &mut world.trace);
             }
@@ -54,7 +54,7 @@ impl TwoFacedBank {
         world.truth.two_faced.insert(number);
     }
 
-    /// Entries of the bank's authors that its own node holds.
+    /// Returns the entries and double-spend proofs of the bank's authors that node `me` stores.
     fn entries(world: &World, me: u32, twin: &Host) -> Vec<Vec<u8>> {
         let device = &world.nodes[me as usize].device;
         let Some(engine) = &device.engine else { return Vec::new() };
@@ -63,7 +63,7 @@ impl TwoFacedBank {
         keys.filter(own).filter_map(|key| device.disk.item(&key)).collect()
     }
 
-    /// Shows its records to every second node.
+    /// Sends the twin's records to the peer if its node number is even.
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(peer) = world.peer(me, link) else { return };
         if peer.is_multiple_of(2) {

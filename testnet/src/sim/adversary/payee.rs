@@ -1,5 +1,5 @@
-//! Payees who do not treat their payments as they should: one claims as late as it can, another
-//! says yes and no.
+//! Dishonest payees: one submits payments as late as possible, and one both accepts and refuses
+//! them.
 
 use super::super::identity::bank;
 use super::super::world::World;
@@ -13,10 +13,11 @@ use hundi_ledger::sync::TAG_ITEM;
 use std::collections::BTreeSet;
 
 const TAG_REPLY: u8 = 17;
-/// Items that are kept for later.
+/// Maximum number of withheld items.
 const KEPT_MAX: usize = 64;
 
-/// Says nothing to anybody about what it is paid, and goes to the bank with it in the end.
+/// Withholds received payments and receipts from all peers, and submits them to the bank at the end
+/// of the run.
 #[derive(Default)]
 pub(in super::super) struct LateClaimer {
     kept: Vec<Vec<u8>>,
@@ -45,7 +46,7 @@ impl LateClaimer {
     }
 }
 
-/// Accepts as everybody does, signs a refusal of the same payment later, and sends both about.
+/// Accepts a payment normally, later signs a refusal of it too, and sends both to its peers.
 #[derive(Default)]
 pub(in super::super) struct RefuseThenSubmit {
     refused: BTreeSet<Hash>,
@@ -63,7 +64,7 @@ impl RefuseThenSubmit {
                 let Some(refusal) = refusal(world, me, &key) else { continue };
                 let links = world.node(me).links.clone();
                 for link in &links {
-                    // The payment itself is submitted as well.
+                    // Send the payment along with its refusal.
                     let entry = world.node(me).device.disk.item(&key);
                     for item in [Some(refusal.clone()), entry].into_iter().flatten() {
                         world.transmit(me, *link, [&[TAG_ITEM], item.as_slice()].concat());
@@ -78,7 +79,7 @@ impl RefuseThenSubmit {
     }
 }
 
-/// A signed refusal of an entry that pays this node.
+/// Signs a refusal receipt for a payment to node `me`.
 fn refusal(world: &World, me: u32, key: &Key) -> Option<Vec<u8>> {
     let network = world.network.id();
     let device = &world.nodes[me as usize].device;

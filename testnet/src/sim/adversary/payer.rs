@@ -1,4 +1,5 @@
-//! Payers who sign what no honest device signs: the same seam for each, another twist.
+//! Payers that sign malformed or inconsistent payments. They share one implementation,
+//! parameterised by a `Deviation`.
 
 use super::super::identity::START;
 use super::super::world::World;
@@ -7,27 +8,27 @@ use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::record::entry::Entry;
 use hundi_ledger::request::PaymentRequest;
 
-/// How a payment is twisted.
+/// The way in which a payer breaks the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum Twist {
-    /// Says to have been signed weeks ago.
+    /// Dates payments 30 days in the past.
     Backdates,
-    /// Claims an interval that another payment has claimed.
+    /// Understates the running total, so that a payment overlaps the previous one.
     FalseTotal,
-    /// Keeps every second entry to itself, and what lies between does not fit.
+    /// Leaves gaps between the totals of consecutive entries, and withholds every fourth entry.
     BreaksNeighbours,
-    /// Wraps a key that does not open the body for the bank.
+    /// Encrypts the body with a key that the bank cannot derive.
     WrongKey,
-    /// Grows a second branch of many entries before anybody sees it.
+    /// Signs a long second branch of the log before revealing it.
     LongBranch,
 }
 
-/// Entries of a long branch.
 const BRANCH: u32 = 20;
-/// Frames that wait for a link.
+/// Maximum number of payments queued for delivery.
 const WAITING_MAX: usize = 64;
 
-/// A payer with a twist. It offers to its payees and tells everybody else.
+/// A payer that applies one `Deviation` to its payments. It offers them to their payees or sends
+/// them to other peers.
 pub(in super::super) struct TwistedPayer {
     twist: Twist,
     sequence: u32,
@@ -89,7 +90,7 @@ impl TwistedPayer {
         self.sequence = place.sequence + 1;
         self.previous = entry.id();
         self.spent = place.start + minor;
-        // The middle stays at home; its neighbours are seen.
+        // Withhold every fourth entry, so that peers see only the entries on either side.
         let withheld = self.twist == Twist::BreaksNeighbours && place.sequence % 4 == 2;
         if !withheld && self.waiting.len() < WAITING_MAX {
             self.waiting.push((payee, entry));
@@ -97,7 +98,7 @@ impl TwistedPayer {
         Some(())
     }
 
-    /// Another story from the first entry on.
+    /// Signs an alternative log from sequence number 0, then returns to the original branch.
     fn grow_branch(
         &mut self,
         world: &mut World,
@@ -130,7 +131,8 @@ impl TwistedPayer {
         }
     }
 
-    /// Offers to its payee what waits; a stranger gets the rest, once.
+    /// Offers queued payments to the peer if it is their payee. Each other payment has a 30% chance
+    /// of being sent as a plain item instead of staying queued.
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(peer) = world.peer(me, link) else { return };
         for (payee, entry) in std::mem::take(&mut self.waiting) {

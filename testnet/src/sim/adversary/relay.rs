@@ -1,4 +1,4 @@
-//! Nodes that twist what they pass on.
+//! Adversaries that drop, alter or replay outgoing frames.
 
 use super::super::world::World;
 use hundi_ledger::codec::List;
@@ -7,12 +7,12 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::sync::TAG_ITEM;
 
-/// The last tag of a sync session's messages; an item's is one of them.
+/// Highest frame tag of the sync protocol. `TAG_ITEM` lies within this range.
 const TAG_SYNC_LAST: u8 = 15;
 const TAG_OFFER: u8 = 16;
 const TAG_REPLY: u8 = 17;
 
-/// Passes on nothing of others.
+/// Relays no items except those about its own key.
 pub(in super::super) struct Withholder;
 
 impl Withholder {
@@ -25,7 +25,7 @@ impl Withholder {
     }
 }
 
-/// Passes on nothing about every second author, and neither proofs nor freezes.
+/// Relays no items about half of the authors, and no double-spend proofs or freezes.
 pub(in super::super) struct SelectiveRelay;
 
 impl SelectiveRelay {
@@ -40,7 +40,7 @@ impl SelectiveRelay {
     }
 }
 
-/// A payee that answers no offer and gives no receipt.
+/// A payee that drops its replies to offers and its receipts.
 pub(in super::super) struct SilentPayee;
 
 impl SilentPayee {
@@ -56,10 +56,10 @@ impl SilentPayee {
     }
 }
 
-/// Frames that a replayer remembers.
+/// Maximum number of frames that a replayer records.
 const REMEMBERED_MAX: usize = 64;
 
-/// Says again what it said before, on any link.
+/// Records its outgoing frames and replays them on all of its links.
 #[derive(Default)]
 pub(in super::super) struct Replayer {
     said: Vec<Vec<u8>>,
@@ -81,7 +81,7 @@ impl Replayer {
             }
         }
         let dice = world.schemes.get_mut(&me)?;
-        // What is remembered grows old and is replaced.
+        // Occasionally clear the recording to make room for newer frames.
         if dice.percent(10) {
             self.said.clear();
         }
@@ -89,7 +89,7 @@ impl Replayer {
     }
 }
 
-/// Offers payments beside the first checkpoint that it ever had.
+/// Replaces the bank checkpoint in each outgoing offer with the first one that it ever stored.
 #[derive(Default)]
 pub(in super::super) struct StaleCheckpoint {
     first: Option<Vec<u8>>,
@@ -122,7 +122,7 @@ impl StaleCheckpoint {
     }
 }
 
-/// Changes bytes in sync messages, leaves some out and doubles others.
+/// Randomly drops, duplicates or flips a bit in outgoing sync messages.
 pub(in super::super) struct LiarInSync;
 
 impl LiarInSync {

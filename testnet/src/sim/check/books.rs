@@ -1,7 +1,7 @@
-//! What a bank makes durable: the books balance (I4), no grant pays more than its limit and
-//! guarantee (I3), nothing is paid twice (I5). The adding up is the journal's auditor's, which
-//! shares no code with what decides; each signature is verified there once and nowhere else. What a
-//! cheat may cost is looked at in [`super::loss`].
+//! Checks on durable journal events: transactions balance (I4), no grant pays more than its limit
+//! and guarantee (I3), and nothing is paid twice (I5). The journal's auditor does the accounting;
+//! it shares no code with the bank's rules, and is the only checker that verifies signatures, once
+//! each. Double-spend losses are checked in [`super::loss`].
 
 use super::super::Invariant;
 use super::super::bank::Told;
@@ -15,7 +15,7 @@ use hundi_ledger::id::NetworkId;
 use hundi_ledger::record::checkpoint::Outcome;
 
 impl Books {
-    /// The next durable event.
+    /// Applies the next durable journal event.
     pub(in super::super) fn feed(&mut self, event: &Event, network: &NetworkId) {
         self.auditor.feed(event);
         self.losses.feed(event, network);
@@ -50,7 +50,7 @@ impl Books {
 }
 
 impl World {
-    /// Events that are durable from now on.
+    /// Feeds newly durable journal events to the checkers, and reports any violation.
     pub(in super::super) fn books_events(&mut self, bank: u32, told: &Told) {
         let network = self.network.id();
         let canary = self.canary;
@@ -71,7 +71,7 @@ impl World {
             }
         }
         self.counters.settled += (books.settled.len() - settled) as u64;
-        // What the other hand has settled may come to these books at any time.
+        // A compromised bank's journal may at any time import payments that its rogue twin settled.
         let number = self.hosts.get(bank as usize).map(|host| host.number);
         let in_two_hands = number.is_some_and(|number| self.truth.two_faced.contains(&number));
         if let Some(what) = books.losses.beyond.take().filter(|_| !in_two_hands) {
@@ -86,7 +86,8 @@ impl World {
         }
     }
 
-    /// A bank that is about to tell what it has decided: its books have what its file of operations has, or it has stopped.
+    /// Asserts that a bank about to publish has either stopped or has every operation from its
+    /// operations file in its journal.
     pub(in super::super) fn goes_on(&mut self, bank: u32) {
         let lacking = self.truth.books.get(bank as usize).map_or(0, |books| books.lacking.len());
         if lacking > 0 && !self.hosts[bank as usize].is_stopped() {

@@ -1,6 +1,6 @@
-//! When faults have stopped and adversaries have fallen silent: everything honest settles, all
-//! honest nodes hold the same core (I1, I2, I6), and once claims are over the books end as the loss
-//! rule says.
+//! Liveness checks, run after faults and adversaries have stopped. Honest payments must settle, and
+//! honest nodes must converge (I1, I2, I6). Once all claim periods have ended, the journals must
+//! follow the loss rule.
 
 use super::super::Invariant;
 use super::super::identity::START;
@@ -19,13 +19,14 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::replica::author::Refusal;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Minutes within which a mesh of this many nodes must have settled everything.
+/// Returns the minutes within which a mesh of `nodes` nodes must settle and converge.
 fn minutes_max(nodes: usize) -> u64 {
     30 + nodes as u64 / 10
 }
 
 impl World {
-    /// Ends the storm and demands liveness within a bound.
+    /// Runs the recovery phase (calm): stops all faults, then requires settlement and convergence
+    /// within `minutes_max`.
     pub(in super::super) fn calm_down(&mut self) {
         self.end_storm();
         let honest = self.honest_nodes();
@@ -53,7 +54,7 @@ impl World {
     fn end_storm(&mut self) {
         self.phase = Phase::Calm;
         self.air.sides = None;
-        // First of all: the end of a link is the occasion on which a device goes down, too.
+        // Clear pending crashes first, because cutting a link could trigger one.
         for at in &mut self.nodes {
             (at.fuse, at.crash_unsynced, at.away) = (None, false, false);
             at.device.mend();
@@ -77,7 +78,7 @@ impl World {
         for node in &honest {
             self.restart(*node);
         }
-        // One component with short ways: a ring, and a chord from everybody across it.
+        // Connect all honest nodes with short paths: a ring, plus one chord from each node.
         let count = honest.len();
         let stride = (count / 3).max(2);
         let mut linked = BTreeSet::new();
@@ -89,8 +90,8 @@ impl World {
                 }
             }
         }
-        // No core crosses a filtering gateway, a small phone or a village's boundary. So each component
-        // needs its own chain, and its own way to the bank.
+        // Full replication does not cross a filtering gateway, a small phone or a village boundary.
+        // Each component therefore needs its own chain of links, and its own path to the bank.
         let is_whole = |node: &u32| {
             let engine = self.nodes[*node as usize].device.engine.as_ref();
             engine.is_some_and(|engine| engine.replica().scope().bits() == 0)
@@ -116,15 +117,16 @@ impl World {
         }
     }
 
-    /// Honest nodes with the same number must converge. A filtering gateway withholds from phones
-    /// what does not concern them, and each village has its own members.
+    /// Returns the node's convergence group: honest nodes in the same group must converge.
+    /// Filtering gateways form their own group, because they send phones only relevant records. So
+    /// does each village.
     pub(in super::super) fn component(&self, node: u32) -> u32 {
         let is_filtered = (0..self.scenario.gateways).any(|site| self.filters(site));
         let village = self.nodes[node as usize].device.village.map(|village| 2 + village);
         village.unwrap_or(u32::from(is_filtered && node < self.scenario.gateways))
     }
 
-    /// The honest nodes, by component.
+    /// Returns the honest nodes, grouped by convergence group.
     fn components(&self) -> Vec<Vec<u32>> {
         let mut components: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for node in self.honest_nodes() {
@@ -133,7 +135,7 @@ impl World {
         components.into_values().collect()
     }
 
-    /// What is not as it must be in the end, if anything is not.
+    /// Returns the first liveness condition that does not hold yet, if any.
     fn unfinished(&self) -> Option<(Invariant, String)> {
         let honest = self.honest_nodes();
         if let Some(node) = honest.iter().find(|node| !self.nodes[**node as usize].device.is_up()) {
@@ -153,7 +155,8 @@ impl World {
         open.next()
     }
 
-    /// I6 across components: every node holds every live alert.
+    /// Checks I6 across convergence groups: every node must hold every unexpired freeze and
+    /// double-spend proof.
     fn missing_alert(&self, honest: &[u32]) -> Option<(Invariant, String)> {
         let alerts = |node: &u32| {
             let replica = self.nodes[*node as usize].device.engine.as_ref()?.replica();
@@ -167,7 +170,8 @@ impl World {
         Some((Invariant::Evidence, format!("nodes {first} and {other} hold other alerts")))
     }
 
-    /// I1 and I6: one core and one opinion about who is proven. In a village, only members count.
+    /// Checks I1 and I6: the nodes must agree on the replicated core set and on the proven double
+    /// spenders. In a village, only its members' records count.
     fn disagreement(&self, honest: &[u32]) -> Option<(Invariant, String)> {
         let engines = honest.iter().filter_map(|node| {
             let at = &self.nodes[*node as usize];
@@ -184,7 +188,7 @@ impl World {
             proven
         };
         let held = proven(engine);
-        // A small phone needs only the live alerts.
+        // Phones that replicate only some authors are exempt: they need only unexpired alerts.
         let other = whole.iter().find(|(_, _, it)| proven(it) != held);
         if let Some((other, ..)) = other {
             let what = format!("nodes {first} and {other} hold other proofs");
@@ -206,8 +210,8 @@ impl World {
         None
     }
 
-    /// Somebody whose entries on honest disks contradict each other without being proven, although
-    /// one of them travels still.
+    /// Finds an author with contradicting entries on honest disks, at least one of them still being
+    /// relayed, but no double-spend proof.
     fn unproven(&self, honest: &[u32], proven: &[AuthorId]) -> Option<AuthorId> {
         let network = self.network.id();
         let mut claims: BTreeMap<AuthorId, BTreeMap<Hash, (Claim, bool)>> = BTreeMap::new();
@@ -232,9 +236,9 @@ impl World {
         claims.into_iter().find(|(_, claims)| contradicts(claims)).map(|(author, _)| author)
     }
 
-    /// Whether an entry waits for its bank, if it ever travels. A payee keeps what it refused, and
-    /// what came too late, where nobody else sees it: beyond the window, and of a grant that has
-    /// lapsed.
+    /// Whether an entry still awaits its bank's decision, or `None` if no honest node would relay
+    /// it. A payee stores refused and late entries privately if they are beyond the relay window or
+    /// their grant has expired.
     fn is_open(&self, honest: &[u32], author: &AuthorId, claim: &Claim) -> Option<bool> {
         let admitted = honest.iter().filter_map(|node| {
             let device = &self.nodes[*node as usize].device;
@@ -248,7 +252,7 @@ impl World {
         admitted.max()
     }
 
-    /// What one node holds and another does not.
+    /// Describes the items that node `one` stores and node `other` lacks.
     fn difference(&self, one: u32, other: u32) -> impl Iterator<Item = String> {
         let keys = |node: u32| -> BTreeSet<Key> {
             let device = &self.nodes[node as usize].device;
@@ -261,9 +265,9 @@ impl World {
             .map(move |key| format!("{one} has {key:?}"))
     }
 
-    /// Whether the mesh no longer brings a node a payment's outcome. Once the claims are over, a
-    /// small phone carries nothing of the payer, and a filtering gateway answers no carrier. The
-    /// node's visit to its bank is judged instead.
+    /// Whether a node can learn a payment's outcome only from its bank. After the claim deadline, a
+    /// small phone stores nothing about the payer, and a filtering gateway sends relays no outcome.
+    /// The bank visit phase checks these cases instead.
     fn hears_only_from_bank(&self, node: u32, known: &ObservedPayment) -> bool {
         let engine = self.nodes[node as usize].device.engine.as_ref();
         let is_cut_off = engine.is_some_and(|it| it.replica().is_outside(&known.author))
@@ -271,7 +275,8 @@ impl World {
         self.scenario.visits && self.claims_are_over(known) && is_cut_off
     }
 
-    /// I2 while claims last: whoever was paid honestly is, and both sides know if they `must_know`.
+    /// Checks I2 before the claim deadline: an honest payer's payment must be settled, and each
+    /// party selected by `must_know` must have the outcome. Returns the violation, if any.
     pub(super) fn unsettled(
         &self,
         id: &Hash,
@@ -279,7 +284,7 @@ impl World {
         must_know: impl Fn(u32) -> bool,
     ) -> Option<(Invariant, String)> {
         let payer = known.payer?;
-        // A phone that is lost takes what only it had with it.
+        // A payment that existed only on a lost phone is lost with it.
         let key_of = |node: u32| self.nodes[node as usize].identities.last().map(|it| it.author());
         let kept = key_of(payer);
         let accepted =
@@ -319,7 +324,8 @@ impl World {
         None
     }
 
-    /// Whether the payee has refused, or its key is in hands that may have.
+    /// Whether a refusal is plausible: the payee refused, is unknown or dishonest, or had its key
+    /// cloned.
     pub(super) fn may_refuse(&self, known: &ObservedPayment) -> bool {
         let copied = |payee: &Node| {
             let mut authors = payee.identities.iter().map(|it| it.author());
@@ -328,13 +334,13 @@ impl World {
         known.refused || known.payee.is_none_or(|payee| copied(&self.nodes[payee as usize]))
     }
 
-    /// What a bank has durably decided.
+    /// Returns the bank's durable decision on an entry.
     fn outcome(&self, author: &AuthorId, id: &Hash) -> Option<Outcome> {
         let at = self.hosts.iter().position(|host| host.number == author.bank)?;
         self.truth.books.get(at)?.outcomes.get(id).copied()
     }
 
-    /// Whether nobody claims a payment any more: it has lapsed wherever it was.
+    /// Whether the claim deadline of the payment's grant has passed.
     fn claims_are_over(&self, known: &ObservedPayment) -> bool {
         let host = self.hosts.iter().find(|host| host.number == known.author.bank);
         let bank = host.and_then(|host| host.bank.as_ref());
@@ -343,7 +349,7 @@ impl World {
         grant.is_some_and(|grant| now >= u64::from(grant.grant.claim_until))
     }
 
-    /// Whether an entry reached its bank after the claim-until of its grant.
+    /// Whether an entry reached its bank after its grant's claim deadline.
     fn reached_late(&self, author: &AuthorId, id: &Hash) -> bool {
         let late = || {
             let at = self.hosts.iter().position(|host| host.number == author.bank)?;
@@ -356,12 +362,13 @@ impl World {
         late().unwrap_or(false)
     }
 
-    /// Lets all claims end and all reviews close, and looks at the books as a whole.
+    /// Advances time past all claim deadlines, closes all double-spend reviews, and runs the final
+    /// journal checks.
     pub(in super::super) fn end_claims(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             self.cut_links(node);
         }
-        // A phone's last visit may have stopped a restored bank, whose operator is still due.
+        // A phone's last visit may have halted a restored bank, so run any pending operator visit.
         for bank in 0..self.hosts.len() as u32 {
             if self.hosts[bank as usize].operator_called {
                 self.operator_comes(bank);
@@ -446,8 +453,8 @@ impl World {
         })
     }
 
-    /// I2 in the end: what an honest payee accepted below all contradictions of its payer, and
-    /// what reached the bank in time, is paid.
+    /// Checks I2 at the end of the run: a payment that an honest payee accepted must be paid if it
+    /// reached the bank in time and precedes all of its payer's double spends.
     fn lost(&self, bank: &Bank, id: &Hash, known: &ObservedPayment) -> Option<(Invariant, String)> {
         let payee_honest = known.payee.is_some_and(|it| self.nodes[it as usize].is_honest());
         let taken_back = self.is_taken_back(&known.author, id);
@@ -467,7 +474,8 @@ impl World {
             Some(Outcome::Settled) => None,
             Some(Outcome::RejectedLate) if self.reached_late(&known.author, id) => None,
             Some(Outcome::RejectedUncovered) if above => None,
-            // The bank's twin has settled it, so it counts as timely, but its reserve has ended.
+            // The rogue twin settled the payment, so it counts as timely, but its reserve was
+            // already released.
             Some(Outcome::RejectedUncovered)
                 if self.truth.two_faced.contains(&known.author.bank)
                     && self.reached_late(&known.author, id) =>

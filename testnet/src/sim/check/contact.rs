@@ -1,8 +1,9 @@
-//! What a contact with the bank is worth. Whoever was paid is shown it once it has been in contact
-//! with the bank that paid. And who was honest and in contact in time is paid, whatever its payer
-//! did: between the acceptance and the moment at which the bank knew better, whichever came first,
-//! there lies no contact of the payee with the bank; otherwise the payee would have been paid first,
-//! or it would have known better and refused.
+//! Checks what a payee gains from syncing with its bank (a *contact*).
+//!
+//! - After a contact, the payee's wallet shows every payment to it that the bank has settled.
+//! - An honest payee is paid, whatever the payer did, if it had a contact between accepting the
+//!   payment and the bank's first evidence against it. If acceptance came first, the bank received
+//!   the payment in time. If the evidence came first, the payee could have refused.
 
 use super::super::Invariant;
 use super::super::identity::START;
@@ -18,24 +19,24 @@ use hundi_ledger::record::entry::SignedHeader;
 use hundi_ledger::record::proof::Claim;
 use std::collections::BTreeMap;
 
-/// Milliseconds of a link after which two who are in sync have told each other everything.
+/// Minimum duration of a link, after which two peers that are in sync have exchanged everything.
 const CONTACT_MS: u64 = 180_000;
-/// Milliseconds until what a bank has decided is with all of its gateways.
+/// Maximum delay until a bank's decision reaches all of its gateways.
 const PUBLISHED_MS: u64 = 60_000;
-/// Minutes within which a visit to the bank has brought all news.
+/// Time limit for a phone linked to its bank to receive all outcomes.
 const VISIT_MINUTES: u32 = 10;
-/// Phones that visit a gateway at once.
+/// Number of phones that connect to the gateways at once.
 const VISITORS: usize = 100;
 
-/// From when to when a phone and a gateway were linked, milliseconds of the run.
+/// Start and end of a link between a phone and a gateway, in milliseconds since the run began.
 type Contact = (u64, u64);
 
-/// Which phones have been in contact with which bank.
+/// Completed syncs with a gateway, by phone and bank.
 #[derive(Default)]
 pub(in super::super) struct Contacts(BTreeMap<(u32, u32), Vec<Contact>>);
 
 impl Contacts {
-    /// Whether one lies between two moments, whichever comes first.
+    /// Whether a whole contact lies between the two times, which may be given in either order.
     fn between(&self, node: u32, bank: u32, one_ms: u64, other_ms: u64) -> bool {
         let (from, until) = (one_ms.min(other_ms), one_ms.max(other_ms));
         let all = self.0.get(&(node, bank)).into_iter().flatten();
@@ -43,17 +44,18 @@ impl Contacts {
     }
 }
 
-/// What a bank knows that may speak against a payment, and since when, milliseconds of the run.
+/// A bank's potential evidence against payments (entry headers and freezes), with arrival times in
+/// milliseconds since the run began.
 #[derive(Default)]
 pub(in super::super) struct Knowledge {
     claims: BTreeMap<PublicKey, Vec<(Claim, u64)>>,
     frozen: BTreeMap<PublicKey, u64>,
-    /// Whom each entry pays.
+    /// The payee of each entry.
     payees: BTreeMap<Hash, AuthorId>,
 }
 
 impl Knowledge {
-    /// One step of a durable event.
+    /// Applies one change from a durable journal event.
     pub(super) fn feed(&mut self, step: &Change, at_ms: u64, network: &NetworkId) {
         match step {
             Change::EntryReceived { header, .. } | Change::HeaderReceived { header } => {
@@ -78,7 +80,8 @@ impl Knowledge {
         }
     }
 
-    /// The moments from which the bank knew something that speaks against an entry.
+    /// Returns the times at which the bank obtained evidence against an entry: a contradicting
+    /// header or a freeze.
     fn against(&self, author: &PublicKey, entry: &Hash) -> impl Iterator<Item = u64> + '_ {
         let known = self.claims.get(author).map(Vec::as_slice).unwrap_or_default();
         let own = known.iter().find(|(claim, _)| claim.id == *entry).map(|(claim, _)| *claim);
@@ -89,8 +92,7 @@ impl Knowledge {
 }
 
 impl World {
-    /// A link ends, or somebody looks at it while it lasts: whether it was a contact of a phone with
-    /// a bank.
+    /// Records a link as a contact if it kept a phone in sync with a running bank for long enough.
     pub(in super::super) fn note_contact(&mut self, id: u64, link: &Link) {
         let now_ms = self.now_ms();
         for (phone, site) in [(link.ends[0], link.ends[1]), (link.ends[1], link.ends[0])] {
@@ -107,7 +109,8 @@ impl World {
         }
     }
 
-    /// Everybody goes to its bank, and nowhere else: whoever was paid is shown it there.
+    /// Links each honest phone only to its bank's gateway, and checks that it learns the outcomes
+    /// of its payments.
     pub(in super::super) fn visit_banks(&mut self) {
         if !self.scenario.visits {
             return;
@@ -117,7 +120,7 @@ impl World {
         for visitors in phones.chunks(VISITORS) {
             (0..self.nodes.len() as u32).for_each(|node| self.cut_links(node));
             for phone in visitors {
-                // The first gateway of a bank has its number.
+                // The node number of a bank's first gateway equals the bank's index.
                 let bank = phone % u32::from(self.scenario.banks);
                 self.begin_uplink(*phone, bank, 30);
             }
@@ -135,8 +138,8 @@ impl World {
         }
     }
 
-    /// A settled payment that its payee does not know as settled, or a decided one that its payer
-    /// takes for open.
+    /// Describes a settled payment that its payee does not show as settled, or a decided one that
+    /// its payer shows as pending.
     fn untold(&self, visitors: &[u32]) -> Option<String> {
         let mut keys = BTreeMap::new();
         for node in visitors {
@@ -150,7 +153,8 @@ impl World {
             for (id, payee) in &books.knowledge.payees {
                 let settled = books.outcomes.get(id) == Some(&Outcome::Settled);
                 let node = keys.get(payee).filter(|_| payee.bank == host.number && settled);
-                // Books that were resumed without the payee's enrolment cannot notify it.
+                // A bank that resumed from a backup without the payee's enrolment cannot notify the
+                // payee.
                 let is_forgotten = self.truth.contradicting.contains(&host.number)
                     && host.bank.as_ref().is_some_and(|it| !it.authors().contains_key(&payee.key));
                 let is_excused = is_forgotten || self.truth.taken_back.contains(id);
@@ -170,14 +174,15 @@ impl World {
         })
     }
 
-    /// Whether a bank knows that an entry pays a node.
+    /// Whether any bank has recorded `node` as the payee of `entry`.
     pub(in super::super) fn pays(&self, entry: &Hash, node: u32) -> bool {
         let me = self.nodes[node as usize].device.identity.map(|it| it.author());
         let mut books = self.truth.books.iter();
         me.is_some() && books.any(|books| books.knowledge.payees.get(entry).copied() == me)
     }
 
-    /// Why an accepted payment that was not paid should have been, if it should.
+    /// Returns the reason why an accepted but unpaid payment should have been paid, if there is
+    /// one.
     pub(super) fn should_be_paid(
         &self,
         at: usize,

@@ -1,4 +1,4 @@
-//! Now and then: storage stays within its bounds (I8), and the books add up as a whole.
+//! Periodic check that every node's storage stays within its bounds (I8).
 
 use super::super::Invariant;
 use super::super::event::Event;
@@ -8,11 +8,11 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::limits::{BRANCHES_MAX, CACHED_ENTRIES_MAX, CARRY_WINDOW};
 use std::collections::BTreeMap;
 
-/// Milliseconds between two inspections.
+/// Interval between storage checks.
 pub(in super::super) const INSPECT_MS: u64 = 600_000;
 
 impl World {
-    /// Looks at everything.
+    /// Checks every node's storage, and schedules the next check during the fault phase (storm).
     pub(in super::super) fn inspect(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             self.storage_is_bounded(node);
@@ -22,8 +22,9 @@ impl World {
         }
     }
 
-    /// What a device holds of one author is at most its window, each place twice, its part of the
-    /// cache, and what a wallet keeps to bring to somebody (I8); besides what it has signed or was paid.
+    /// Checks I8. Apart from its own payments, a device may store per author at most two entries
+    /// for each sequence number in the relay window, its share of the cache, and the undecided
+    /// entries that a wallet keeps for delivery.
     fn storage_is_bounded(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };

@@ -1,7 +1,8 @@
-//! What a cheat may cost a bank, by the loss rule: all grants of one customer draw on one
-//! guarantee, one payee gets at most half of it, and nothing is paid that reached the bank when its
-//! claims were over. Nothing returns to whoever contradicted itself while somebody waits for it. Added up
-//! from the durable events alone.
+//! Checks the loss rule for double spending, using only durable journal events.
+//!
+//! - All grants of one customer share one bank guarantee, and one payee gets at most half of it.
+//! - A payment that reaches the bank after its claim deadline is not paid.
+//! - No reserve is released to a double spender while a payee is still waiting.
 
 use hundi_journal::account::{CustomerId, Party};
 use hundi_journal::event::{Change, Event};
@@ -10,24 +11,25 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The guarantees of one bank's customers, and what was drawn on them.
+/// The guarantees of one bank's customers, and the amounts drawn from them.
 #[derive(Default)]
 pub(in super::super) struct Losses {
     customers: BTreeMap<PublicKey, CustomerId>,
-    /// The largest guarantee of any grant of a customer, minor units.
+    /// The largest guarantee among each customer's grants, in minor units.
     guarantees: BTreeMap<CustomerId, u64>,
     claims_until: BTreeMap<(PublicKey, Serial), u64>,
-    /// Whose entry, under which grant, and when it became durable. What spends nothing of its grant is
-    /// never late for it.
+    /// Each entry's author, grant and arrival time. Zero-amount entries have no time, because they
+    /// cannot be late.
     entries: BTreeMap<Hash, (PublicKey, Serial, Option<u64>)>,
     provisional: BTreeMap<Hash, (CustomerId, Party, u64)>,
-    /// What was settled in books that others have replaced: it was in time, whenever it comes again.
+    /// Entries settled in a journal that was since replaced. They count as timely whenever they are
+    /// resubmitted.
     pub(in super::super) settled_before: BTreeSet<Hash>,
-    /// When whose contradiction was found.
+    /// When the bank first detected a double spend by each author.
     contradicted: BTreeMap<PublicKey, u64>,
-    /// Who waits to be paid by whom.
+    /// Contested entries that await payment, with their payers.
     waiting: BTreeMap<Hash, PublicKey>,
-    /// The first loss beyond the rule.
+    /// Description of the first violation of the loss rule.
     pub(super) beyond: Option<String>,
 }
 
@@ -63,7 +65,7 @@ impl Losses {
                 self.waiting.remove(&entry);
                 match outcome {
                     Outcome::Settled => self.came_in_time(&entry),
-                    // What was given back can be had again.
+                    // A returned payment frees its share of the guarantee.
                     Outcome::Returned => drop(self.provisional.remove(&entry)),
                     _ => {}
                 }

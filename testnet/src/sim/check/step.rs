@@ -1,5 +1,5 @@
-//! After every step: what leaves a device is durable there, what a person is told agrees with the
-//! books, and nobody honest is accused.
+//! Checks that run after every step: a device sends only durable entries, wallets agree with the
+//! bank's journal, and no honest party is accused.
 
 use super::super::Invariant;
 use super::super::people::Wish;
@@ -15,11 +15,11 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Key;
 use hundi_ledger::sync::TAG_ITEM;
 
-/// The tag of an offer on a link.
+/// Frame tag of a payment offer.
 const TAG_OFFER: u8 = 16;
 
 impl World {
-    /// A frame leaves a device: an own entry in it is durable there (I7).
+    /// Checks that any entry of the sender's own in an outgoing frame is already durable (I7).
     pub(in super::super) fn leaves(&mut self, node: u32, bytes: &[u8]) {
         match bytes.split_first() {
             Some((&TAG_ITEM, item)) => self.leaves_as_item(node, item),
@@ -32,7 +32,7 @@ impl World {
         }
     }
 
-    /// An item leaves a device.
+    /// Checks that an honest node does not send its own entry before it is durable (I7).
     pub(in super::super) fn leaves_as_item(&mut self, node: u32, item: &[u8]) {
         let device = &self.nodes[node as usize].device;
         let Some(me) = device.identity.filter(|_| self.nodes[node as usize].is_honest()) else {
@@ -46,7 +46,7 @@ impl World {
         }
     }
 
-    /// A person is told that something was paid.
+    /// Records that a wallet reported a payment as signed.
     pub(in super::super) fn told_paid(&mut self, node: u32, payee: u32, id: Hash) {
         self.counters.payments += 1;
         if !self.nodes[node as usize].is_honest() {
@@ -65,7 +65,7 @@ impl World {
         }
     }
 
-    /// A device tells of something.
+    /// Checks an engine event from an honest node against the ground truth.
     pub(in super::super) fn told(&mut self, node: u32, event: &Event) {
         if !self.nodes[node as usize].is_honest() {
             return;
@@ -94,7 +94,8 @@ impl World {
         }
     }
 
-    /// Whether a record is of a bank that may have signed another one with its version.
+    /// Whether the record's bank was restored or compromised, and so may have signed two records
+    /// with one version.
     fn may_contradict(&self, record: &[u8]) -> bool {
         let item = Item::decode(&self.network.id(), record);
         item.is_ok_and(|item| match item.subject() {
@@ -103,7 +104,7 @@ impl World {
         })
     }
 
-    /// Looks at what a wallet says about one of its entries, and notes it.
+    /// Records a wallet's view of a payment, and checks it against the bank's journal.
     fn note(&mut self, node: u32, id: Hash) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };
@@ -146,7 +147,8 @@ impl World {
         self.agrees_with_books(node, &view, author);
     }
 
-    /// What a wallet calls settled or rejected, the books have durably decided so.
+    /// Checks that a payment shown as settled was durably settled by its bank, and that one shown
+    /// as rejected is not settled.
     fn agrees_with_books(
         &mut self,
         node: u32,
@@ -171,7 +173,8 @@ impl World {
         }
     }
 
-    /// After a start: all that its person was told of is still there.
+    /// Checks that a restarted device still has every payment that it reported as signed or
+    /// accepted.
     pub(in super::super) fn still_there(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let (Some(engine), Some(me)) = (&device.engine, device.identity) else { return };
@@ -189,8 +192,8 @@ impl World {
         }
     }
 
-    /// A start from summaries is the same as one in full. Looked at now and then: it verifies all
-    /// that is stored.
+    /// Checks that loading the engine from summaries gives the same state as a full load. Runs on
+    /// one restart in four, because a full load verifies every stored item.
     pub(in super::super) fn compare_openings(&mut self, node: u32) {
         if self.disks[node as usize].below(4) != 0 {
             return;
@@ -216,12 +219,12 @@ impl World {
         }
     }
 
-    /// Whether a person waits for an answer in a storm: liveness is demanded in the calm only.
+    /// Whether the run is in the fault phase (storm), in which liveness is not required.
     pub(in super::super) fn is_stormy(&self) -> bool {
         self.phase == Phase::Storm
     }
 
-    /// How many answers a node owes its person.
+    /// Returns the number of the node's pending commands whose response matters.
     pub(in super::super) fn owed(&self, node: u32) -> usize {
         let wishes = self.nodes[node as usize].wishes.values();
         wishes.filter(|wish| !matches!(wish, Wish::Else)).count()

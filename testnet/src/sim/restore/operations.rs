@@ -1,6 +1,7 @@
-//! What nobody signs: cash that customers pay in at a bank's counter, holds, and the file of operations in which some banks keep them
-//! on another disk. The file outlives the books. A bank whose books lack what it says is stopped before it does anything, as
-//! the real one is (`settlement-gateway/src/recovery/stale_journal.rs`).
+//! Unsigned bank operations (cash deposits and escrow holds), and the operations file in which some
+//! banks keep them on a second disk. The file survives the loss of the journal. A bank whose
+//! journal lacks operations from the file halts on start, like the real one
+//! (`settlement-gateway/src/recovery/stale_journal.rs`).
 
 use super::super::bank::Host;
 use super::super::canary::Bug;
@@ -15,21 +16,22 @@ use hundi_journal::record::Record;
 use hundi_ledger::money::{Amount, Currency};
 use std::collections::BTreeSet;
 
-/// A hold's fate is its payment code, so that two copies of the books never end it differently.
+/// A hold's payment code determines how it ends, so that two copies of the journal never end it
+/// differently.
 const CAPTURED: u16 = 0;
 const VOIDED: u16 = 1;
 const EXPIRES: u16 = 2;
-/// Seconds until a hold expires.
+/// Lifetime of an expiring hold, in seconds.
 const HOLD_S: u64 = 300;
 
-/// A file of operations.
+/// An in-memory operations file.
 #[derive(Clone, Default)]
 pub(in super::super) struct File {
-    /// The operations in their order, and whose a device is.
+    /// The operations in order, and the customer that owns each device.
     accounts: Accounts,
-    /// The hold events, in their order.
+    /// The escrow hold events, in order.
     records: Vec<Record>,
-    /// The references of the operations, and the ids of the records.
+    /// The references of the operations and the IDs of the hold records.
     pub(super) references: BTreeSet<[u8; 16]>,
 }
 
@@ -38,7 +40,7 @@ impl File {
         (&self.accounts, &self.records)
     }
 
-    /// Adds what it lacks of events.
+    /// Appends the enrolments, operations and hold records from `events` that the file lacks.
     fn follow(&mut self, events: &[Happened]) {
         for event in events {
             if let Change::Enrolled { author, customer, .. } = &event.change {
@@ -54,7 +56,7 @@ impl File {
 }
 
 impl Host {
-    /// Whether the books lack anything of what their file says.
+    /// Whether the journal lacks anything that is in the operations file.
     pub(super) fn is_behind(&self) -> bool {
         let (Some(file), Some(bank)) = (&self.file, &self.bank) else { return false };
         let (past, network) = (bank.past(), bank.network().id());
@@ -66,7 +68,8 @@ impl Host {
 }
 
 impl World {
-    /// A bank's counter opens, if the scenario has any cash.
+    /// Starts cash deposits at a bank, if the scenario has any. Half of such banks keep an
+    /// operations file.
     pub(in super::super) fn open_counter(&mut self, bank: u32) {
         if self.scenario.ways.cash > 0 {
             let host = &mut self.hosts[bank as usize];
@@ -76,7 +79,8 @@ impl World {
         }
     }
 
-    /// A customer pays cash in.
+    /// Makes a random cash deposit, ends open holds, may open a new one, and schedules the next
+    /// deposit.
     pub(in super::super) fn pays_in(&mut self, bank: u32) {
         if !self.is_stormy() {
             return;
@@ -123,7 +127,7 @@ impl World {
         }
     }
 
-    /// The staff decides the payments that are held.
+    /// Captures or voids each open hold as a staff member, according to its payment code.
     fn end_holds(&mut self, bank: u32) {
         let (host, actor) = (&self.hosts[bank as usize], Actor::Staff(None));
         let open = host.bank.iter().flat_map(|it| it.open_holds());
@@ -139,14 +143,15 @@ impl World {
         }
     }
 
-    /// Writes to a bank's file what has become durable.
+    /// Appends newly durable events to the bank's operations file, if it has one.
     pub(in super::super) fn write_operations(&mut self, bank: u32, events: &[Happened]) {
         if let Some(file) = &mut self.hosts[bank as usize].file {
             file.follow(events);
         }
     }
 
-    /// Stops a bank whose file says more than its books. Any other one goes on with its file.
+    /// Halts the bank if its operations file is ahead of its journal. Otherwise brings the file up
+    /// to date.
     pub(in super::super) fn compare_with_file(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         if !host.is_behind() {

@@ -1,5 +1,5 @@
-//! What a bank does, as its journal has it once it is durable: what arrived, what it posted, what
-//! it signed and what it answered.
+//! Records a bank's durable activity for the auditor: received items, postings, signed records and
+//! responses.
 
 use super::super::bank::Told;
 use super::super::canary::Bug;
@@ -24,26 +24,26 @@ use hundi_ledger::record::proof::Proof;
 use hundi_ledger::record::receipt::Receipt;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Tags of items up to this one are records that banks sign.
+/// Highest item tag of a bank-signed record.
 const ITEM_BANK_LAST: u8 = 5;
-/// Numbers of parties that are no customers stand above those of customers.
+/// First account number for payees who are not customers, above all customer numbers.
 const STRANGERS: u64 = 1 << 32;
 
-/// One bank's facts while they are written down.
+/// The audit trace of one bank, while it is being recorded.
 #[derive(Default)]
 pub(super) struct BankWitness {
     facts: BankFacts,
-    /// Proofs that its gateways handed over, by the ids of their headers.
+    /// Double-spend proofs submitted by the bank's gateways, by the IDs of their entry headers.
     proofs: BTreeMap<Hash, Vec<u8>>,
-    /// Receipts that its gateways handed over, by who signed them.
+    /// Receipts submitted by the bank's gateways, by signer.
     receipts: BTreeMap<AuthorId, BTreeSet<Vec<u8>>>,
-    /// The last answer about each entry: what is only repeated is written down once.
+    /// The last response about each entry, so that identical repeats are recorded once.
     said: BTreeMap<[u8; 32], (Option<u8>, u64, bool)>,
-    /// Numbers of authors that it pays and does not know.
+    /// Account numbers assigned to payees who are not customers of this bank.
     strangers: BTreeMap<AuthorId, u64>,
 }
 
-/// What a bank records as outcomes of entries in one unit of work.
+/// Extracts the entry outcomes that one unit of work records in the journal.
 pub(in super::super) fn outcomes(outputs: &Outputs, now: u64) -> Vec<Answer> {
     let steps = outputs.events.iter().flat_map(Event::steps);
     let decided = steps.filter_map(|step| match step {
@@ -55,7 +55,7 @@ pub(in super::super) fn outcomes(outputs: &Outputs, now: u64) -> Vec<Answer> {
     decided.collect()
 }
 
-/// What a bank answers in one unit of work to who submitted entries.
+/// Extracts the responses that one unit of work sends to the submitters of entries.
 pub(in super::super) fn answers(bank: &Bank, outputs: &Outputs, now: u64) -> Vec<Answer> {
     let paid = |entry: &Hash| bank.entry(entry).map_or(0, |entry| entry.paid.minor());
     let told = outputs.verdicts.iter().filter_map(|verdict| match verdict {
@@ -79,7 +79,7 @@ fn answer(entry: &Hash, outcome: Option<Outcome>, amount: u64, now: u64) -> Answ
 }
 
 impl Witness {
-    /// A bank opens.
+    /// Starts the audit trace of a new bank.
     pub(in super::super) fn bank(&mut self, seed: u64, number: BankNumber) {
         let facts = BankFacts {
             number: number.0,
@@ -90,7 +90,8 @@ impl Witness {
         self.banks.push(BankWitness { facts, ..BankWitness::default() });
     }
 
-    /// A gateway hands items over to its bank.
+    /// Keeps the proofs and receipts that a gateway submits to its bank, for lookup when events
+    /// refer to them.
     pub(in super::super) fn submitted(
         &mut self,
         bank: u32,
@@ -113,7 +114,7 @@ impl Witness {
         }
     }
 
-    /// What a bank has decided is durable and may be told.
+    /// Records a bank's newly durable events, signed records and responses.
     pub(in super::super) fn told(
         &mut self,
         bank: u32,
@@ -149,7 +150,7 @@ impl Witness {
         for item in at.arrived(network, event) {
             let (item, at_ms) =
                 (self.facts.items.note(&item), 1_000 * event.at.saturating_sub(u64::from(START)));
-            // The database stands at the first gateway of its bank.
+            // A bank's database is hosted on its first gateway.
             let gateway = bank as u16;
             at.facts.arrivals.push(Arrival { item, step, at_ms, gateway, clock_s });
         }
@@ -179,7 +180,7 @@ impl Witness {
 }
 
 impl BankWitness {
-    /// The items that an event makes durable or rests on, as they were sent.
+    /// Returns the items that an event stores or depends on, in wire format.
     fn arrived(&self, network: &NetworkId, event: &Event) -> Vec<Vec<u8>> {
         match &event.change {
             Change::EntryReceived { header, body, .. } | Change::Paid { header, body, .. } => {
@@ -194,7 +195,7 @@ impl BankWitness {
             {
                 vec![[&[ITEM_RECEIPT], &record[..]].concat()]
             }
-            // The receipts of a stopped key are not recorded, and open entries all the same.
+            // The journal omits a frozen key's receipts, but still uses them to decrypt entries.
             Change::EntryOpened { opened, .. } => {
                 let payee = opened.payee();
                 let is_stopped = self.facts.silenced.iter().any(|it| it.author == author(payee));
@@ -241,7 +242,7 @@ impl BankWitness {
         }
     }
 
-    /// The balances that the bank states.
+    /// Records the bank's trial balance.
     fn states(&mut self, bank: &Bank) {
         let rows = bank.books().trial_balance().map(|row| Posting {
             account: self.account(&row.account),
@@ -253,7 +254,7 @@ impl BankWitness {
 }
 
 impl World {
-    /// Banks state their balances; what is on its way to their disks becomes durable.
+    /// Completes every bank's pending writes, and records its final balances.
     pub(super) fn witness_books(&mut self) {
         for bank in 0..self.hosts.len() as u32 {
             let host = &mut self.hosts[bank as usize];
@@ -262,7 +263,7 @@ impl World {
             let host = &mut self.hosts[bank as usize];
             let at = &mut self.witness.banks[bank as usize];
             at.facts.clock_s = seconds(u64::from(START) + self.schedule.now_ms() / 1_000);
-            // What it signed from two copies of its books has two contents.
+            // A bank that ran from two copies of its journal may have signed conflicting records.
             at.facts.honest = !self.truth.contradicting.contains(&host.number);
             if host.bank.is_none()
                 && let Err(error) = host.start()
@@ -278,7 +279,7 @@ impl World {
     }
 }
 
-/// The entry that a transaction pays or takes back.
+/// Returns the log entry that a transaction pays or reverses.
 fn entry_of(key: Key) -> Option<[u8; 32]> {
     match key {
         Key::Settle(entry)
@@ -296,7 +297,7 @@ fn entry_of(key: Key) -> Option<[u8; 32]> {
     }
 }
 
-/// The number of a customer: in a run the first bytes tell them apart.
+/// Returns a customer's number. In the simulator, the first four bytes of the ID are unique.
 fn number_of(customer: &CustomerId) -> u64 {
     let [a, b, c, d, ..] = customer.0;
     u64::from(u32::from_le_bytes([a, b, c, d]))

@@ -1,4 +1,4 @@
-//! What all nodes hold at one moment.
+//! Takes a snapshot of the honest nodes' stores for the auditor.
 
 use super::super::world::{Node, World};
 use super::Witness;
@@ -8,11 +8,12 @@ use hundi_ledger::limits::{CACHE_RECEIPTS_PER_SIGNER_MAX, CACHED_ENTRIES_MAX};
 use hundi_ledger::replica::{Key, Shelf};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Nodes of which every item is written down: in a large run every n-th.
+/// Maximum number of nodes whose items are all recorded. Larger runs sample every n-th node.
 const WHOLE_NODES_MAX: usize = 64;
 
 impl World {
-    /// Writes down what all honest nodes hold; `quiet` says that they must hold the same.
+    /// Records a snapshot of all honest nodes. If `quiet` is set, the auditor requires them to have
+    /// converged.
     pub(in super::super) fn witness_moment(&mut self, quiet: bool) {
         let honest = || (0..).zip(&self.nodes).filter(|(_, node)| node.is_honest());
         let stride = honest().count().div_ceil(WHOLE_NODES_MAX);
@@ -37,14 +38,14 @@ impl Witness {
             });
         }
         let keys = if whole { engine.keys(disk) } else { Vec::new() };
-        // The nodes of a village agree only on its members.
+        // A village's nodes converge only on the records of its members.
         let is_village = node.device.village.is_some();
         let is_guest = |author| is_village && !replica.is_member(&author);
         for key in keys.into_iter().filter(|key| !key.author().is_some_and(is_guest)) {
             let Some(bytes) = shelf.item(&key) else { continue };
             let item = self.facts.items.note(&bytes);
             let in_core = match key {
-                // A wallet keeps open payments of its own even where its replica holds them no more.
+                // A wallet keeps its own pending payments even after its replica has dropped them.
                 Key::Entry(..) => entries.contains(&key),
                 Key::Receipt(..) => false,
                 _ => true,
@@ -72,7 +73,7 @@ impl Witness {
                 core_entries: status.entries as u64,
                 cache_items: [status.cached as u64, cache_max as u64],
                 receipts_of_one: receipts.into_values().max().unwrap_or(0),
-                // What sessions verify is counted by nobody.
+                // The simulator does not count signature verifications in sync sessions.
                 ..Counters::default()
             }),
         })

@@ -1,11 +1,12 @@
-//! The script linters, on a tree of their own.
+//! Tests the script linters on temporary source trees.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// Whether `testnet/lint/scripts.sh` accepts a tree of these files, and what it prints.
+/// Runs `testnet/lint/scripts.sh` on a tree of the given files. Returns whether it passed, and its
+/// output.
 fn lint(files: &[(&str, &str)]) -> (bool, String) {
     let tree = tempfile::tempdir().unwrap();
     for (name, text) in files {

@@ -1,4 +1,5 @@
-//! A bank's second month, in browsers: a teller's day that ends with an auditor, four customers of one name, and a switch.
+//! Browser tests of routine back-office work: a teller's cash drawer, the auditor's exports,
+//! customers with the same name, and feature switches.
 
 use super::{Desk, SCREEN, clerk, do_it, end_of_last_month, follow};
 use crate::phones::keep;
@@ -10,7 +11,7 @@ fn open(window: &Window<'_>, place: &str) {
     window.run(&format!("location.hash = '#/{place}'")).unwrap();
 }
 
-/// What the first table shows in its main column, once that is as expected.
+/// Waits until the main column of the table matches `expected`, row by row.
 fn shows(window: &Window<'_>, expected: &[&str]) {
     let script = "return [...document.querySelectorAll('main tbody tr:not([hidden]) td.main')].map((it) => it.innerText)";
     let is_so = || {
@@ -21,7 +22,8 @@ fn shows(window: &Window<'_>, expected: &[&str]) {
     window.until(is_so, &expected.join(", ")).unwrap();
 }
 
-/// Presses a button, and returns name and text of the file that the browser would save.
+/// Presses a download button, and returns the name and contents of the file that the browser would
+/// save.
 fn saved(window: &Window<'_>, button: &str) -> (String, String) {
     let catch = "window.saved = null; const make = URL.createObjectURL;
         URL.createObjectURL = (file) => make(window.file = file);
@@ -57,7 +59,7 @@ fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
     tara.sees("Cash paid out · नकद निकासी").unwrap();
     keep(&tara, "desk-receipt");
 
-    // The count shows that a zero was too many.
+    // Counting the cash reveals that the deposit was typed with an extra zero.
     follow(&tara, "Tills");
     follow(&tara, "View or count");
     tara.write("#field-counted_minor", "2290").unwrap();
@@ -97,7 +99,7 @@ fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
     assert_eq!(saved(&audra, "Posting file").1.lines().count(), 9);
     open(&audra, "books/audit");
     let (name, file) = saved(&audra, "Download audit workbook");
-    // The month may have turned since the test began.
+    // The month may have changed since the test began.
     let names =
         [end, end_of_last_month(super::now())].map(|day| format!("audit-{}.xlsx", &day[..7]));
     assert!(names.contains(&name) && file.starts_with("PK"), "{name}");
@@ -148,7 +150,7 @@ fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
     meera.write("#field-why", "One person").unwrap();
     meera.press("Merge customers").unwrap();
     meera.sees("Pending approval").unwrap();
-    // Who asked sees the outcome where she is.
+    // The requester's open page shows the approval without a reload.
     let waiting: Value = bank.client().get("/v1/deeds?state=waits").unwrap();
     post(
         &format!("/v1/deeds/{}/second", waiting["deeds"][0]["id"].as_str().unwrap()),
@@ -199,7 +201,8 @@ fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
     do_it(&meera, &[], "It is over", "Enable");
     assert_eq!(pay("b"), 200);
 
-    // She pauses her account, and her page breaks.
+    // The customer pauses and resumes her account. Then a script error on her page is reported to
+    // the back office.
     open(&lakshmi, "pause");
     lakshmi.press("Pause your account").unwrap();
     lakshmi.sees("Your account is paused.").unwrap();

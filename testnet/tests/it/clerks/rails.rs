@@ -1,4 +1,5 @@
-//! An unknown outcome and an exchange, as a customer and two admins see them in a sandbox.
+//! Browser test of external payments in a sandbox: a customer exchanges currency, and two admins
+//! resolve a payout whose outcome is unknown.
 
 use super::{SCREEN, follow};
 use crate::phones::keep;
@@ -12,7 +13,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 
-/// Loses the first successful response to an external payment, and records the keys from then on.
+/// Script that drops the first successful response to an external payment, and records the
+/// idempotency keys of that request and later ones.
 const LOSE_RESPONSE: &str = "
     const original = fetch;
     window.keys = [];
@@ -79,7 +81,8 @@ fn post(window: &Window<'_>, path: &str, body: &Value) -> Value {
     window.run(&script).unwrap()
 }
 
-/// Presses the exchange's main button until `text` appears. A slow machine sees extra quotes.
+/// Presses the exchange page's main button until `text` appears. On a slow machine, quotes may
+/// expire and need extra presses.
 fn exchange_until(window: &Window<'_>, text: &str) {
     let script = format!(
         "if (document.body.innerText.includes({text:?})) return true;
@@ -103,7 +106,8 @@ fn an_exchange_survives_a_lost_response_and_two_admins_resolve_an_unknown_outcom
     amina.sees("2.5%, included").unwrap();
     keep(&amina, "portal-quote");
 
-    // The simulator leaves an amount of 15 pending. Two hours also expire the quote on the screen.
+    // The simulated provider leaves a payout of 15.00 pending. Advancing the clock by two hours
+    // also expires the quote on the screen.
     let payout = json!({
         "type": "withdrawal", "amount_minor": 1_500, "bank": "044", "account_number": "0690000031",
     });

@@ -1,4 +1,5 @@
-//! A limit by the score and a held payment, as a customer and a reviewer see them.
+//! Browser test of risk controls: an offline limit set by the risk score, and a payment held for
+//! review.
 
 use super::{SCREEN, clerk, follow};
 use crate::phones::keep;

@@ -36,9 +36,9 @@ impl Release {
 /// How a device is enrolled, which also decides how it reaches its gateway.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Enrolment {
-    /// `hundi init` and `hundi-gateway limit`; libp2p.
+    /// Enrolled with `hundi init` and `hundi-gateway limit`; connects over libp2p.
     Init,
-    /// `hundi join` with an invitation; the public listener.
+    /// Enrolled with `hundi join` and an invitation; connects through the public listener.
     Join,
 }
 
@@ -48,7 +48,8 @@ pub(super) struct Bank {
     dir: PathBuf,
     number: u16,
     mesh: SocketAddr,
-    /// Joined devices share it, because their requests are signed for the one public URL.
+    /// Proxy to the public listener. All joined devices share it, because their requests are signed
+    /// for a single public URL.
     public: Rc<Uplink>,
     args: Vec<String>,
 }
@@ -191,7 +192,7 @@ impl Device {
         text(&self.get("/v1/status")["author"]).to_owned()
     }
 
-    /// Closes every link, and waits until none is left.
+    /// Closes all of the device's links, and waits until it reports none.
     pub(super) fn disconnect(&self) {
         self.post("/v1/reach", &json!({ "reach": [] }));
         self.uplink.set_open(false);
@@ -205,7 +206,7 @@ impl Device {
         self.post("/v1/reach", &json!({ "reach": reach }));
     }
 
-    /// Signs a payment of 10.00 for a new request of `payee`.
+    /// Signs a payment of 10.00 for a new payment request from `payee`.
     pub(super) fn pay<'a>(&'a self, payee: &'a Self) -> Payment<'a> {
         let request = json!({ "amount_minor": 1_000, "expires_s": 3_600 });
         let uri = &payee.post("/v1/requests", &request)["uri"];

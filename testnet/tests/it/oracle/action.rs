@@ -1,4 +1,4 @@
-//! The interface between the runner and the features.
+//! The interface between the test runner and the payment features that it exercises.
 
 use super::http::{Request, Response};
 use super::model::{CUSTOMERS, Customer, Model};
@@ -14,11 +14,12 @@ use std::sync::{Arc, Mutex};
 /// Operations that share state, and are raced against each other.
 pub(super) struct Feature {
     pub(super) operations: &'static [Operation],
-    /// A customer's money that this feature holds now.
+    /// Returns how much of a customer's money this feature currently holds.
     pub(super) held: fn(&Model, Customer) -> u64,
-    /// Times at which this feature's rules change their result.
+    /// Returns the times at which this feature's behaviour changes, such as expiry times.
     pub(super) deadlines: fn(&Model) -> Vec<u64>,
-    /// Redeems one outstanding promise, if any is left. Called repeatedly at the end of a run.
+    /// Generates an action that settles one outstanding obligation, if any is left. Called
+    /// repeatedly at the end of a run.
     pub(super) redeem: Generator,
 }
 
@@ -28,7 +29,7 @@ impl Feature {
         Self { operations: &[], held: |_, _| 0, deadlines: |_| Vec::new(), redeem: |_, _| None };
 }
 
-/// Draws an action, or none if the model has nothing to apply it to.
+/// Generates a random action, or `None` if none applies to the model's state.
 pub(super) type Generator = fn(&Model, &mut Draw) -> Option<Action>;
 
 pub(super) struct Operation {
@@ -36,7 +37,7 @@ pub(super) struct Operation {
     /// Occurrences per round.
     pub(super) weight: usize,
     pub(super) generate: Generator,
-    /// Every run must reach the first of these, and the long run all.
+    /// Expected outcome names. Every run must reach the first, and the long run must reach all.
     pub(super) outcomes: &'static [&'static str],
 }
 
@@ -57,7 +58,8 @@ type Judge = dyn Fn(&mut Model, &Response) -> Verdict;
 pub(super) struct Action {
     pub(super) name: &'static str,
     pub(super) request: Request,
-    /// Checks the response and updates the model. Races and retries call it in later states than the action was drawn in.
+    /// Checks the response and updates the model. In races and retries, the model may have changed
+    /// since the action was generated.
     pub(super) judge: Rc<Judge>,
     pub(super) retry: Retry,
 }
@@ -83,16 +85,16 @@ impl Action {
     }
 }
 
-/// The seeded generator, and the customers' identities.
+/// Source of random test inputs: a seeded PRNG and the customers' identities.
 pub(super) struct Draw {
     pub(super) random: ChaCha8Rng,
     /// Makes [`Draw::pick`] return the newest candidate, so that racing actions collide.
     pub(super) is_racing: bool,
-    /// The gateways' wall time, for signed questions.
+    /// The gateways' wall-clock time, for signed device requests.
     pub(super) time: u64,
     pub(super) network: NetworkId,
     pub(super) accounts: Vec<String>,
-    /// The accounts' ids in payapp.
+    /// The accounts' IDs in the payapp compatibility API.
     pub(super) app_ids: Vec<String>,
     pub(super) phones: Vec<Arc<Mutex<Person>>>,
 }
@@ -127,24 +129,26 @@ impl Draw {
         (first, self.other_than(first))
     }
 
-    /// An amount that needs no review.
+    /// Returns a random amount below the review threshold.
     pub(super) fn amount(&mut self) -> u64 {
         self.within(500..=9_000)
     }
 
-    /// An idempotency key or reference.
+    /// Returns a random idempotency key or reference.
     pub(super) fn key(&mut self) -> String {
         format!("00{:014x}{:016x}", self.random.next_u64() >> 8, self.random.next_u64())
     }
 
-    /// The index of an item that fits.
+    /// Returns the index of a random item that satisfies `fits`, or of the newest such item during
+    /// a race.
     pub(super) fn pick<T>(&mut self, items: &[T], fits: impl Fn(&T) -> bool) -> Option<usize> {
         let fitting: Vec<usize> = (0..items.len()).filter(|at| fits(&items[*at])).collect();
         let newest = *fitting.last()?;
         Some(if self.is_racing { newest } else { self.one_of(&fitting) })
     }
 
-    /// Like [`Draw::pick`], but sometimes any item, which the bank then has to refuse.
+    /// Like [`Draw::pick`], but sometimes ignores `fits`, to produce requests that the bank must
+    /// refuse.
     pub(super) fn mostly<T>(&mut self, items: &[T], fits: impl Fn(&T) -> bool) -> Option<usize> {
         let any = !self.is_racing && self.one_in(4);
         self.pick(items, |it| any || fits(it))

@@ -37,7 +37,7 @@ pub(super) struct Bill {
 struct Share {
     from: Customer,
     amount: u64,
-    /// The request's id, once its payer has read the bill.
+    /// ID of this share's payment request, known once its payer has read the bill.
     request: Option<String>,
     is_paid: bool,
 }
@@ -93,7 +93,8 @@ fn pay(model: &Model, draw: &mut Draw) -> Option<Action> {
     Some(next_step(model, at, draw.mostly(&model.bills[at].shares, |it| !it.is_paid)?))
 }
 
-/// A payer first reads the bill, and then accepts the request in it.
+/// Returns the next action for a share: its payer first reads the bill, then accepts the payment
+/// request in it.
 fn next_step(model: &Model, at: usize, place: usize) -> Action {
     let Share { from, amount, request, .. } = model.bills[at].shares[place].clone();
     let Some(id) = request else { return read(model, at, place) };

@@ -1,4 +1,4 @@
-//! The desk: cash, transfers by the staff, and pauses.
+//! Back-office operations: cash deposits and withdrawals, staff transfers and account pauses.
 
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::Request;
@@ -30,7 +30,8 @@ fn deposit(_: &Model, draw: &mut Draw) -> Option<Action> {
     }))
 }
 
-/// Some customers empty their account, or ask for one unit more.
+/// Generates a withdrawal. Customers outside `tokens::PAYERS` withdraw their whole balance, or one
+/// minor unit too much.
 fn withdraw(model: &Model, draw: &mut Draw) -> Option<Action> {
     let (from, key) = (draw.customer(), draw.key());
     let amount = match tokens::PAYERS.contains(&from) {

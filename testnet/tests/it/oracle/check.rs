@@ -6,7 +6,7 @@ use super::{bills, offline, orders, payments};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-/// The staff's lists at one gateway.
+/// The accounts, holds and reviews that one gateway's staff API lists.
 pub(super) struct Observed {
     accounts: Value,
     holds: Value,
@@ -79,7 +79,8 @@ impl Observed {
     }
 }
 
-/// Checks that each sheet with money still belongs to its payer, and holds the right sum.
+/// Checks that each voucher sheet with money left still belongs to its payer and holds the expected
+/// amount.
 pub(super) fn sheets(client: &Client, model: &Model, ids: &[String]) -> Result<()> {
     for sheet in model.sheets.iter().filter(|it| it.held(model) > 0) {
         let shown =

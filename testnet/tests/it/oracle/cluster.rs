@@ -39,7 +39,8 @@ fn system_time() -> u64 {
 }
 
 impl Cluster {
-    /// Starts a new bank at the next midnight, so that a seed meets the same day boundaries whenever it runs.
+    /// Starts a new bank with its clock at the next midnight, so that a seed always hits the same
+    /// day boundaries.
     pub(super) fn new(on_postgres: bool) -> Result<Self> {
         let mut cluster = Self {
             gateways: Vec::new(),
@@ -83,8 +84,8 @@ impl Cluster {
         self.path(&format!("installation-{}-{gateway}", self.installations))
     }
 
-    /// Moves to new directories that have only keys and settings, and to an empty database. The operations files
-    /// and the mirror stay.
+    /// Switches to fresh directories that contain only keys and settings, and to an empty database.
+    /// The operations files and the mirror are kept.
     pub(super) fn install(&mut self) -> Result<()> {
         self.installations += 1;
         let store = self.create_store()?;
@@ -143,17 +144,18 @@ impl Cluster {
         Ok(())
     }
 
-    /// Reads a route of the staff at the first gateway.
+    /// Sends a GET request to the first gateway's staff API.
     pub(super) fn read(&self, path: &str) -> Result<Value> {
         self.client.ok(0, &Request::staff(path, Value::Null))
     }
 
-    /// The gateways' wall time.
+    /// Returns the gateways' wall-clock time, including any injected skew.
     pub(super) fn time(&self) -> u64 {
         (system_time() + self.ahead_s).saturating_add_signed(self.skew_s)
     }
 
-    /// Lets time pass while one gateway ticks and signs bulletins.
+    /// Advances every gateway's clock by `seconds`. Only gateway `at` runs its periodic tasks and
+    /// signs bulletins meanwhile.
     pub(super) fn advance(&mut self, at: usize, seconds: u64) -> Result<()> {
         self.client.ok(at, &Request::staff("/v1/clock/advance", json!({ "seconds": seconds })))?;
         self.ahead_s += seconds;

@@ -1,4 +1,5 @@
-//! Retries, races, kills, recoveries (docs/operating/recovery.md) and clocks. None of them may change who is owed what.
+//! Injected faults: retries, races, kills, recoveries (docs/operating/recovery.md) and clock
+//! errors. None of them may change who is owed what.
 
 use super::action::{Action, Feature, Generator, Retry};
 use super::cluster::Cluster;
@@ -20,7 +21,7 @@ pub(super) struct Fault {
     /// Occurrences per round, with one gateway and with two.
     pub(super) weights: [usize; 2],
     pub(super) restarts: bool,
-    /// Returns whether there was something to inject it into.
+    /// Injects the fault. Returns `false` if the current state gives no opportunity to.
     pub(super) inject: fn(&mut Run) -> Result<bool>,
 }
 
@@ -43,7 +44,7 @@ fn retry(run: &mut Run) -> Result<bool> {
     run.perform(run.history[at].clone()).map(|_| true)
 }
 
-/// Up to `count` actions of one feature that are safe to send twice.
+/// Generates up to `count` competing actions of one feature that are safe to send twice.
 fn rivals(run: &mut Run, count: usize) -> Vec<Action> {
     let enabled = |feature: &'static Feature| -> Vec<_> {
         let operations = feature.operations.iter().filter(|it| run.is_enabled(it.name));
@@ -90,7 +91,8 @@ fn kill(run: &mut Run) -> Result<bool> {
     kill_then(run, |_| Ok(()))
 }
 
-/// Loses the data directory in a kill. After a restore from the mirror, the model is unchanged.
+/// Kills the gateway, discards its data directory and restores from the mirror. The bank must still
+/// match the model.
 fn lose_disk(run: &mut Run) -> Result<bool> {
     let restore = |cluster: &mut Cluster| cluster.install().and(cluster.command(&["restore"]));
     Ok(kill_then(run, restore)? && run.check().and_then(|()| probe(run))?)
@@ -122,7 +124,7 @@ fn pass_time(run: &mut Run) -> Result<bool> {
     run.pass_time(seconds).map(|()| true)
 }
 
-/// Runs briefly on a clock that is far off, sometimes from the start of the process.
+/// Briefly runs the gateways with a clock that is wrong by days, sometimes restarting them with it.
 fn wrong_clock(run: &mut Run) -> Result<bool> {
     run.cluster.set_skew(run.draw.one_of(&[365, 365, 9, -2]) * DAY.cast_signed())?;
     if run.draw.one_in(2) {
@@ -135,7 +137,8 @@ fn wrong_clock(run: &mut Run) -> Result<bool> {
     run.check().map(|()| true)
 }
 
-/// Signs the clearings for the other bank, keeps their file, and pays a part of them.
+/// Signs the clearing batches for the other bank, saves them to a file, and pays part of the amount
+/// due.
 fn clear(run: &mut Run) -> Result<bool> {
     if run.model.due_to_other_bank == 0 {
         return Ok(false);
@@ -156,7 +159,7 @@ pub(super) fn back_up(run: &mut Run) -> Result<bool> {
     run.cluster.command(&["backup", "backup"]).map(|()| true)
 }
 
-/// Phones sync with the bank, and keep its grants and checkpoints.
+/// Downloads the bank's signed grants and checkpoints, which phones would hold after a sync.
 pub(super) fn collect_records(run: &mut Run) -> Result<()> {
     let (status, file) =
         run.cluster.client.send_once(0, &Request::staff("/v1/records", Value::Null))?;
@@ -166,7 +169,8 @@ pub(super) fn collect_records(run: &mut Run) -> Result<()> {
     Ok(())
 }
 
-/// Loses the disks after a graceful stop. A kill may cost the last second of the operations file.
+/// Stops the gateways, discards their disks and rebuilds. The stop is graceful because a kill may
+/// lose the last second of the operations file.
 fn restore(run: &mut Run) -> Result<bool> {
     collect_records(run)?;
     run.cluster.gateways.drain(..).try_for_each(Gateway::stop)?;
@@ -176,7 +180,8 @@ fn restore(run: &mut Run) -> Result<bool> {
     probe(run)
 }
 
-/// Loses the disks the moment that a voucher or token is handed out: it must be in the operations file by then.
+/// Kills the gateways and discards their disks right after a voucher or token is issued. The
+/// operations file must already contain it.
 fn crash_and_restore(run: &mut Run) -> Result<bool> {
     collect_records(run)?;
     let issuers: [(_, Generator); 2] =
@@ -194,7 +199,8 @@ fn crash_and_restore(run: &mut Run) -> Result<bool> {
     probe(run)
 }
 
-/// Rebuilds from the backup. Late phones resubmit their settled payments only once the bank runs.
+/// Rebuilds the bank from the backup. If `are_phones_late`, phones resubmit their settled payments
+/// only after the bank has restarted.
 fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
     let decided: Vec<_> = offline::decided_items(&run.model).cloned().collect();
     let (early, late) = decided.split_at(if are_phones_late { 0 } else { decided.len() });
@@ -205,7 +211,7 @@ fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
     run.cluster.command(&["rebuild", "--from-backup", "backup"])?;
     let args = ["rebuild", "phones", "--operations=operations-0", "--operations=operations-1"];
     match run.cluster.command(&args[..2 + run.cluster.size()]) {
-        // Debts and windows wait for the payments.
+        // Debts and settlement windows cannot be restored until the late payments arrive.
         Err(error) if are_phones_late && error.to_string().contains("MISSING") => {}
         rebuilt => rebuilt?,
     }
@@ -252,7 +258,8 @@ fn start_restored(run: &mut Run) -> Result<()> {
     Ok(())
 }
 
-/// Tests restored state that no balance shows: pauses, and the latest idempotency keys.
+/// Checks restored state that balances do not reveal: account pauses and the latest idempotency
+/// keys.
 fn probe(run: &mut Run) -> Result<bool> {
     if let Some(from) = run.model.paused.iter().position(|it| *it) {
         let payment = payments::payment(&mut run.draw, from, (from + 1) % CUSTOMERS);

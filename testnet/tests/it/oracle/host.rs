@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 const DIR: &str = "HUNDI_ORACLE_CHILD_DIR";
-/// Tells the child's replies from the test harness's output.
+/// Prefix that distinguishes the child's replies from the test harness's output.
 const REPLY: &str = "reply: ";
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -41,7 +41,8 @@ impl Gateway {
         Ok(gateway)
     }
 
-    /// Lets `seconds` pass without a tick, and sets the error of the wall clock.
+    /// Advances the gateway's clock by `seconds` without running periodic tasks, and sets its
+    /// wall-clock skew.
     pub(super) fn move_clock(&mut self, seconds: u64, skew_s: i64) -> Result<()> {
         writeln!(self.child.stdin.as_ref().context("no pipe")?, "[{seconds}, {skew_s}]")?;
         self.reply().map(drop)
@@ -71,7 +72,8 @@ impl Drop for Gateway {
     }
 }
 
-/// In a child of [`Gateway::start`], serves until the input ends, and exits.
+/// If this process was spawned by [`Gateway::start`], runs a gateway until stdin closes, then
+/// exits.
 pub(super) fn serve_if_child() {
     let Some(dir) = std::env::var_os(DIR) else { return };
     let home = Home::open(Path::new(&dir)).unwrap();
@@ -98,7 +100,8 @@ pub(super) fn serve_if_child() {
     std::process::exit(0);
 }
 
-/// Carries out one [`Gateway::move_clock`]; false at the end of the input.
+/// Reads one [`Gateway::move_clock`] command from stdin and applies it. Returns `false` at end of
+/// input.
 fn obey(clock: &Clock) -> bool {
     let Some(Ok(line)) = std::io::stdin().lines().next() else { return false };
     let (seconds, skew_s) = serde_json::from_str(&line).unwrap();

@@ -1,4 +1,5 @@
-//! Requests as data, and a client that logs in and retries as the docs tell programs to.
+//! Replayable HTTP requests, and a client that logs in and retries as the API documentation
+//! recommends.
 
 use super::host::Endpoints;
 use super::model::{CUSTOMERS, Customer};
@@ -10,10 +11,10 @@ use std::time::{Duration, Instant};
 
 #[derive(Clone)]
 enum Body {
-    /// Null makes the request a GET.
+    /// A JSON body. `Null` makes the request a GET.
     Json(Value),
     Bytes(Vec<u8>),
-    /// A phone's question, signed for the gateway's origin.
+    /// Builds a device-signed body, given the gateway's origin.
     Signed(Arc<dyn Fn(&str) -> Value + Send + Sync>),
 }
 
@@ -30,7 +31,8 @@ impl Request {
         Self { customer: None, path: path.into(), key: None, body: Body::Json(body) }
     }
 
-    /// A request to the counter, or to payapp if the path begins with `/api/`.
+    /// Builds a customer's request to the customer API, or to the payapp compatibility API if the
+    /// path begins with `/api/`.
     pub(super) fn by(customer: Customer, path: impl Into<String>, body: Value) -> Self {
         Self { customer: Some(customer), ..Self::staff(path, body) }
     }

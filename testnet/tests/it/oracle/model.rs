@@ -1,4 +1,5 @@
-//! The oracle's state: who owns what, and every promise that the bank has made. Amounts are in minor units.
+//! The reference model: each customer's money and the bank's outstanding obligations. Amounts are
+//! in minor units.
 
 use super::http::Response;
 use super::{bills, offline, orders, payments, requests, tokens, vouchers};
@@ -18,7 +19,7 @@ pub(super) struct Model {
     pub(super) now: u64,
     /// Whether bank time is still catching up after a restore. Deadlines that have passed may then not count yet.
     pub(super) is_bank_time_behind: bool,
-    /// Whether the responses that are being judged were concurrent.
+    /// Whether the responses being checked came from concurrent requests.
     pub(super) is_racing: bool,
     /// Each customer's money, including the part that is held.
     pub(super) owned: [u64; CUSTOMERS],
@@ -50,14 +51,15 @@ impl Model {
         self.owned[to] += amount;
     }
 
-    /// The codes with which a debit may be refused; none if it must succeed.
+    /// Returns the error codes with which the bank may refuse a debit. Empty if the debit must
+    /// succeed.
     pub(super) fn obstacles(&self, from: Customer, amount: u64) -> Vec<&'static str> {
         let all = [("paused", self.paused[from]), ("funds", amount > self.available(from))];
         all.into_iter().filter_map(|(code, applies)| applies.then_some(code)).collect()
     }
 
-    /// Judges a request that debits an account at most once for its key. Returns the outcome of a retry or a refusal, and none
-    /// if the request has taken effect now.
+    /// Checks the response to an idempotent debit. Returns the outcome name for a retry or a
+    /// refusal, or `None` if this request applied the debit.
     pub(super) fn debit_once(
         &mut self,
         key: &str,

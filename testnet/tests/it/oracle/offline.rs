@@ -1,5 +1,5 @@
-//! Offline payments under a grant (docs/protocol/protocol.md). A phone signs them when it gets the grant, and their payees hand them in
-//! later, in any order.
+//! Offline payments under a spending grant (docs/protocol/protocol.md). A phone signs them when it
+//! receives the grant, and their payees submit them later, in any order.
 
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::{Request, number};
@@ -48,7 +48,7 @@ struct Promise {
     to: Option<Customer>,
     amount: u64,
     is_refused: bool,
-    /// The entry, and its payee's receipt.
+    /// The encoded payment entry and, unless the payee is at the other bank, the payee's receipt.
     items: Vec<Vec<u8>>,
     outcome: Option<&'static str>,
 }
@@ -63,24 +63,24 @@ fn live(model: &Model, customer: Customer) -> impl Iterator<Item = &Grant> {
     model.grants.iter().filter(move |it| it.from == customer && model.now < it.until)
 }
 
-/// The part of the customer's own money that is reserved.
+/// Returns how much of the customer's own money is reserved for offline grants.
 fn held(model: &Model, customer: Customer) -> u64 {
     live(model, customer).filter(|it| !it.is_credit).map(|it| it.reserve).sum()
 }
 
-/// The customer's reserves, including those on credit.
+/// Returns the customer's total reserves, including those on credit.
 pub(super) fn reserved(model: &Model, customer: Customer) -> u64 {
     live(model, customer).map(|it| it.reserve).sum()
 }
 
-/// The credit that the customer has drawn.
+/// Returns how much credit the customer has drawn.
 pub(super) fn drawn(model: &Model, customer: Customer) -> u64 {
     let lent = model.grants.iter().filter(|it| it.from == customer && it.is_credit);
     lent.map(|it| LIMIT - it.reserve).sum()
 }
 
-/// No record says that a grant is on credit, so a rebuild funds those after the backup from the
-/// account. What the customer owns, less what they owe, stays the same.
+/// Updates the model after a rebuild. No signed record marks a grant as on credit, so grants issued
+/// after the backup become funded from the account. The customer's net position does not change.
 pub(super) fn rebuild(model: &mut Model, backup: &Model) {
     for grant in model.grants.iter_mut().skip(backup.grants.len()).filter(|it| it.is_credit) {
         grant.is_credit = false;
@@ -88,7 +88,8 @@ pub(super) fn rebuild(model: &mut Model, backup: &Model) {
     }
 }
 
-/// The items that the bank has decided, which phones keep for a recovery.
+/// Returns the payments and receipts that the bank has decided, which phones keep and resubmit in a
+/// recovery.
 pub(super) fn decided_items(model: &Model) -> impl Iterator<Item = &Vec<u8>> {
     let promises = model.grants.iter().flat_map(|it| &it.promises);
     promises.filter(|it| it.outcome.is_some()).flat_map(|it| &it.items)
@@ -109,7 +110,8 @@ fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
         "account": draw.accounts[from], "author": phones[from].lock().unwrap().author.to_string(),
         "limit_minor": LIMIT, "expires_s": LIFE, "claim_s": CLAIM_PERIOD, "credit": is_credit,
     });
-    // Signing is a side effect, but an action that is never retried is judged only once.
+    // Signing inside the response check is a side effect, but is safe: an action that is never
+    // retried is checked only once.
     let action = Action::new(Request::staff("/v1/grants", body), move |model, response| {
         response.expect(200)?;
         let serial = u16::try_from(number(&response.body["serial"]))?;

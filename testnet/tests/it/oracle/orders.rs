@@ -49,7 +49,7 @@ fn amounts(model: &Model, payer: Customer, status: Status) -> impl Iterator<Item
         .map(|it| it.amount)
 }
 
-/// The amounts of a customer's order payments that are under review.
+/// Returns the amounts of a customer's order payments that are under review.
 pub(super) fn in_review(model: &Model, payer: Customer) -> impl Iterator<Item = u64> {
     amounts(model, payer, Processing)
 }
@@ -65,7 +65,8 @@ fn by_merchant(order: &Order, verb: &str, body: Value) -> Request {
     Request::by(order.merchant, format!("/v1/orders/{}/{verb}", order.id), body)
 }
 
-/// Expects a response with the order. In a race, it may already show a later change.
+/// Asserts a successful response that matches the modelled order. The comparison is skipped in a
+/// race, where the response may show a later change.
 fn shows(model: &Model, at: usize, response: &Response, outcome: &'static str) -> Verdict {
     ensure!(response.status / 100 == 2, "expected {outcome}, got {response}");
     if !model.is_racing {
@@ -74,7 +75,7 @@ fn shows(model: &Model, at: usize, response: &Response, outcome: &'static str) -
     Ok(outcome)
 }
 
-/// Pays the merchant. The rest of the held money is the payer's again.
+/// Captures `amount` for the merchant. The rest of the hold is released to the payer.
 fn settle(model: &mut Model, at: usize, amount: u64) {
     let order = &mut model.orders[at];
     order.captured = amount;
@@ -83,7 +84,7 @@ fn settle(model: &mut Model, at: usize, amount: u64) {
 }
 
 fn create(model: &Model, draw: &mut Draw) -> Option<Action> {
-    // The four kinds take turns, so that a short run meets each.
+    // Cycle through the four kinds of order, so that even a short run covers each.
     let (is_manual, needs_review) =
         [(true, true), (false, false), (true, false), (false, true)][model.orders.len() % 4];
     let amount = draw.amount() + if needs_review { REVIEW_ABOVE } else { 0 };
@@ -124,11 +125,13 @@ fn judge_payment(
 ) -> Verdict {
     let order = &model.orders[at];
     let (&Order { amount, is_manual, .. }, live) = (order, order.live_payment(model.now));
-    // Racing requests of one payer all report the same payment, which hides whose key made it.
+    // Concurrent requests from one payer all report the same payment, so the idempotency key that
+    // created it is unknown.
     let is_gone = |it: &&Payment| it.payer == payer && live.is_none_or(|live| live.id != it.id);
     for returned in order.payments.iter().filter(is_gone) {
         let code = if returned.stage == Stage::Declined { "declined" } else { "not-released" };
-        // The request found the payer's earlier payment, which returned before the response.
+        // The request matched the payer's earlier payment, whose hold was released before the
+        // response was sent.
         if model.is_racing && response.refused(&[code, Open.code()]).is_ok() {
             return Ok("overtaken");
         }
@@ -152,7 +155,8 @@ fn judge_payment(
         }
         Open => {}
         Authorized => obstacles = vec![Paid.code()],
-        // A racing cancellation can return a payment before its response is sent.
+        // A concurrent cancellation can release a payment's hold before the payment's response is
+        // sent.
         Cancelled => obstacles = vec![Cancelled.code(), "not-released"],
         status => obstacles = vec![status.code()],
     }
@@ -213,7 +217,8 @@ fn review(model: &Model, draw: &mut Draw) -> Option<Action> {
                 }
                 response.expect(200).map(|()| outcome)
             }
-            // Returning money that has already returned may count as a success.
+            // Declining or withdrawing a payment whose hold is already released may succeed as a
+            // no-op.
             _ if !is_live && wanted != Stage::Approved && response.status == 200 => Ok("over"),
             _ => response.expect(409).map(|()| "over"),
         }
@@ -263,7 +268,7 @@ fn cancel(model: &Model, draw: &mut Draw) -> Option<Action> {
 fn refund(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.mostly(&model.orders, |it| it.refunded < it.captured)?;
     let Order { merchant, amount, .. } = model.orders[at];
-    // A part may exceed a partial capture.
+    // The refund amount may exceed what a partial capture paid.
     let (part, key) = ((!draw.one_in(4)).then(|| draw.within(amount / 8..=amount / 2)), draw.key());
     let request = by_merchant(&model.orders[at], "refunds", amount_body(part));
     Some(Action::new(request.with_key(&key), move |model, response| {
@@ -294,7 +299,7 @@ fn refund(model: &Model, draw: &mut Draw) -> Option<Action> {
     }))
 }
 
-/// Lists come from indexes, which a restore has to rebuild.
+/// Lists a merchant's orders by status, which exercises indexes that a restore has to rebuild.
 fn list_by_status(model: &Model, draw: &mut Draw) -> Option<Action> {
     let sample = &model.orders[draw.pick(&model.orders, |_| true)?];
     let (merchant, status) = (sample.merchant, sample.status_name(model.now));
@@ -316,7 +321,7 @@ fn list_by_status(model: &Model, draw: &mut Draw) -> Option<Action> {
     Some(action.retry(Retry::Never))
 }
 
-/// The body of a capture or refund, which omits the amount to take everything.
+/// Builds the body of a capture or refund request. Omitting the amount means the full amount.
 fn amount_body(part: Option<u64>) -> Value {
     part.map_or(json!({}), |part| json!({ "amount_minor": part }))
 }

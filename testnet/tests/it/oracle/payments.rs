@@ -47,7 +47,8 @@ pub(super) const FEATURE: Feature = Feature {
     },
 };
 
-/// The bank's rule holds every payment above this. Ordinary payments never add up to it.
+/// The bank's risk rule holds every payment above this amount for review. Ordinary test payments
+/// never add up to it.
 pub(super) const REVIEW_ABOVE: u64 = 10_000_000;
 const HELD_MAX: usize = 10;
 
@@ -178,7 +179,8 @@ fn decision(model: &Model, at: usize, wanted: State) -> Action {
             response.expect(200).map(|()| "done")
         }
         state => {
-            // Returning money that has already returned may count as a success.
+            // Declining or withdrawing a payment whose hold is already released may succeed as a
+            // no-op.
             let is_moot = state != State::Released && wanted != State::Released;
             ensure!(
                 response.status == 409 || is_moot && response.status == 200,
@@ -189,7 +191,8 @@ fn decision(model: &Model, at: usize, wanted: State) -> Action {
     })
 }
 
-/// Prefers payments that are partly refunded: their parts have to be told apart after a restore.
+/// Generates a refund. Prefers partly refunded payments, because a restore has to keep their
+/// separate refunds apart.
 fn refund(model: &Model, draw: &mut Draw, state: State) -> Option<Action> {
     let fits = |it: &Payment| it.state == state && it.refunded < it.amount;
     let begun = draw.pick(&model.payments, |it| fits(it) && it.refunded > 0);

@@ -1,4 +1,5 @@
-//! Requests for money (docs/reference/customer-api.md). They hold nothing, and only the register knows them until they are paid.
+//! Requests for money (docs/reference/customer-api.md). They hold no funds, and exist only in the
+//! customer database until they are paid.
 
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::{Request, text};
@@ -28,7 +29,7 @@ pub(super) struct MoneyRequest {
     is_paid: bool,
     ended_by: Option<Customer>,
     is_lost: bool,
-    /// Whether several concurrent answers were acknowledged.
+    /// Whether the bank acknowledged several conflicting concurrent answers to the request.
     is_contested: bool,
 }
 
@@ -38,7 +39,8 @@ impl MoneyRequest {
     }
 }
 
-/// The register is back at a backup. A paid request stays paid.
+/// Updates the model after the customer database is restored from a backup. Newer requests are
+/// lost, but paid ones stay paid.
 pub(super) fn restore(model: &mut Model, backup: &Model) {
     for (at, request) in model.requests.iter_mut().enumerate() {
         match backup.requests.get(at) {
@@ -103,7 +105,8 @@ fn end(model: &Model, draw: &mut Draw) -> Option<Action> {
         if asked.is_lost {
             return response.refused(&["no-request"]);
         }
-        // A known limit (docs/reference/customer-api.md): concurrent answers may all be acknowledged. A payment then stands.
+        // Known limitation (docs/reference/customer-api.md): concurrent accept, decline and
+        // withdraw calls may all succeed. If one of them paid, the payment remains valid.
         if model.is_racing
             && response.status == 200
             && (asked.is_paid || asked.ended_by.is_some_and(|it| it != by))

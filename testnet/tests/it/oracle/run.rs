@@ -1,4 +1,5 @@
-//! The runner: deals operations and faults in shuffled rounds, and checks the bank after each.
+//! The test runner: executes operations and faults in shuffled rounds, and checks the bank against
+//! the model after each step.
 
 use super::FEATURES;
 use super::action::{Action, Draw, Generator, Operation, Retry};
@@ -10,17 +11,19 @@ use super::model::{CUSTOMERS, HOUR, Model};
 use anyhow::{Context, Result, bail, ensure};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Seconds between steps: longer than a gateway caches another one's changes.
+/// Simulated seconds between steps. Long enough for a gateway's cache to pick up the other
+/// gateway's changes.
 const STEP_S: u64 = 2;
-/// No step runs this shortly before a deadline. A wrong clock may cost three hours, and the rest allows for a slow machine.
+/// No step runs within this many seconds before a deadline. A clock fault may shift time by three
+/// hours, and the rest allows for a slow machine.
 const MARGIN_S: u64 = 6 * HOUR;
-/// Steps beyond the plan in which every outcome has to be reached.
+/// Maximum number of steps beyond the planned count for reaching every required outcome.
 const EXTRA_STEPS_MAX: u64 = 20_000;
 
 #[derive(Clone, Copy)]
 pub(super) struct Plan {
     pub(super) seed: u64,
-    /// The least number of steps. The run continues until it has reached every operation and fault.
+    /// Minimum number of steps. The run continues until it has covered every operation and fault.
     pub(super) steps: u64,
     pub(super) on_postgres: bool,
     pub(super) needs_every_outcome: bool,
@@ -60,7 +63,7 @@ pub(super) struct Run {
     pub(super) backup: Model,
     /// Earlier actions that may be retried at any time.
     pub(super) history: Vec<Action>,
-    /// The bank's records that phones have seen.
+    /// The bank's signed records that phones have downloaded, kept for rebuilds.
     pub(super) records: BTreeSet<Vec<u8>>,
     plan: Plan,
     only: Option<String>,
@@ -93,7 +96,7 @@ impl Run {
         operations.flat_map(|it| vec![Card::Operation(it); it.weight]).chain(faults).collect()
     }
 
-    /// The name of a card and one of its required outcomes that has not occurred.
+    /// Returns the step's name and the first of its required outcomes that has not occurred yet.
     fn missing(&self, card: Card) -> Option<(&'static str, &'static str)> {
         let (name, outcomes) = match card {
             Card::Operation(it) if self.plan.needs_every_outcome && self.only.is_none() => {
@@ -105,7 +108,8 @@ impl Run {
         outcomes.iter().map(|outcome| (name, *outcome)).find(|it| !self.reached.contains_key(it))
     }
 
-    /// Whether a card may help to reach a missing outcome. Beyond the planned steps, all others are skipped.
+    /// Returns whether this kind of step may help to reach a missing outcome. After the planned
+    /// steps, only such steps run.
     fn leads_to_missing(&self, card: Card) -> bool {
         match card {
             Card::Fault(it) => {
@@ -156,7 +160,8 @@ impl Run {
         }
     }
 
-    /// Redeems every promise and lets the rest expire. Then each balance is exactly what its customer owns.
+    /// Settles every outstanding obligation that it can and lets the rest expire. Each balance must
+    /// then equal what its customer owns.
     fn finish(&mut self) -> Result<()> {
         for feature in FEATURES {
             while self.attempt("redeem", feature.redeem)?.is_some() {}
@@ -193,7 +198,8 @@ impl Run {
         Ok(self.judge(&[(action, response)])?[0])
     }
 
-    /// Finds a serial order of concurrent actions that explains their responses and the balances. Returns the outcomes.
+    /// Checks linearisability: finds a serial order of the concurrent actions that explains their
+    /// responses and the balances. Returns their outcomes.
     pub(super) fn judge(&mut self, done: &[(Action, Response)]) -> Result<Vec<&'static str>> {
         for (action, response) in done {
             println!(
@@ -204,7 +210,7 @@ impl Run {
                 response.to_string()
             );
         }
-        // The tick also makes this gateway read the other one's events.
+        // Advancing the clock also makes this gateway read the other gateway's events.
         let gateway = self.draw.index(self.cluster.size());
         self.advance(gateway, STEP_S)?;
         let observed = Observed::read(&self.cluster.client, gateway)?;
@@ -233,7 +239,8 @@ impl Run {
         bail!("{}", Vec::from_iter(errors).join("\nor, in another order: "))
     }
 
-    /// Checks all money after something that is no request.
+    /// Checks all balances, orders and vouchers against the model, after a fault or a clock
+    /// advance.
     pub(super) fn check(&mut self) -> Result<()> {
         self.judge(&[])?;
         check::other_bank(&self.cluster.client, &self.model)?;
@@ -250,14 +257,16 @@ impl Run {
         FEATURES.iter().flat_map(|it| (it.deadlines)(&self.model)).collect()
     }
 
-    /// The first moment from `time` on that no deadline is about to follow.
+    /// Returns the earliest time at or after `time` that has no deadline within the next `MARGIN_S`
+    /// seconds.
     fn clear_of_deadlines(&self, time: u64) -> u64 {
         self.deadlines()
             .into_iter()
             .fold(time, |time, it| if it < time + MARGIN_S { time.max(it) } else { time })
     }
 
-    /// Lets at least `seconds` pass, and continues until bank time has caught up with the clock.
+    /// Advances the clock by at least `seconds`, and further until bank time (the time in the
+    /// latest bulletin) has caught up.
     pub(super) fn pass_time(&mut self, mut seconds: u64) -> Result<()> {
         faults::collect_records(self)?;
         for _ in 0..100 {
@@ -267,7 +276,7 @@ impl Run {
             // A short step lets bank time recover from a small lag.
             self.advance(0, HOUR)?;
             let mut lag = self.bank_time_lag()?;
-            // Bank time gains two hours in each hour that has a bulletin.
+            // Bank time gains two hours for each hour in which a bulletin is signed.
             for _ in 0..lag.div_ceil(2 * HOUR) {
                 self.advance(0, HOUR)?;
             }

@@ -12,7 +12,8 @@ use rand_chacha::rand_core::SeedableRng;
 use serde_json::json;
 use std::sync::{Arc, Mutex};
 
-/// Each customer gets a payapp login, which works at the counter too, and an enrolled phone.
+/// Creates the customers and the review rule. Each customer gets an enrolled phone and a payapp
+/// login, which also works for the customer API.
 pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
     let post = |path: &str, body| cluster.client.ok(0, &Request::staff(path, body));
     let status = cluster.read("/v1/status")?;
@@ -53,7 +54,7 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
         draw.app_ids.push(app_id);
         draw.phones.push(Arc::new(Mutex::new(phone)));
     }
-    // Every score meets this threshold.
+    // Every risk score meets this threshold, so only the amount decides whether a payment is held.
     let above = payments::REVIEW_ABOVE / 100;
     post(
         "/v1/risk/rule",

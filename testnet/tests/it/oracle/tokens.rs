@@ -1,4 +1,5 @@
-//! payapp: tokens, their shared cover, and online payments (docs/reference/compat.md). The app counts in major units.
+//! The payapp compatibility API: offline tokens, the money set aside to cover them, and online
+//! payments (docs/reference/compat.md). Its amounts are in major units.
 
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::{Request, Response, list};
@@ -26,7 +27,7 @@ pub(super) const FEATURE: Feature = Feature {
     },
 };
 
-/// These customers are rich enough that no token waits for funds.
+/// Customers with so much money that their tokens never lack funds.
 pub(super) const PAYERS: [Customer; 2] = [0, 1];
 const UNREPORTED_LIFE: u64 = 8 * DAY;
 const REPORTED_LIFE: u64 = 30 * DAY;
@@ -36,7 +37,7 @@ const COVER_LIFE_MAX: u64 = 14 * DAY;
 pub(super) struct Token {
     signed: Value,
     from: Customer,
-    /// The part of it that the payer spends.
+    /// How much of the token's value the payer spends, in minor units.
     spent: u64,
     issued: u64,
     is_reported: bool,
@@ -63,12 +64,12 @@ impl Token {
     }
 }
 
-/// The money set aside for a payer's tokens. The docs only bound when a surplus returns, so the check adopts any amount within
-/// [`Cover::allowed`].
+/// The money set aside for a payer's tokens. The documentation gives only bounds on when a surplus
+/// is released, so the check accepts any amount within [`Cover::allowed`].
 #[derive(Clone, Default)]
 pub(super) struct Cover {
     amount: u64,
-    /// The part that the last issue may have released.
+    /// The part of `amount` that the latest token issue may have released.
     surplus: u64,
     /// The most that concurrent requests may have added, if each gateway set aside the same shortfall.
     excess: u64,
@@ -92,14 +93,14 @@ impl Cover {
     }
 }
 
-/// The sum of reported tokens that wait for their shops.
+/// Returns the total of a payer's reported tokens that shops have not collected yet.
 fn owed(model: &Model, from: Customer) -> u64 {
     let waiting =
         model.tokens.iter().filter(|it| it.from == from && it.is_reported && it.is_good(model));
     waiting.map(|it| it.spent).sum()
 }
 
-/// The status of the only item; "later" if the app is to send it again.
+/// Returns the status of the response's only item, or "later" if the app must retry it.
 fn status(response: &Response) -> &str {
     response.body["results"][0]["status"].as_str().unwrap_or("later")
 }
@@ -123,7 +124,8 @@ pub(super) fn issue(_: &Model, draw: &mut Draw) -> Option<Action> {
         if model.paused[from] {
             return response.expect(403).map(|()| "paused");
         }
-        // The model does not score. The run's large payments can put a payer in the lowest tier.
+        // The model does not compute risk scores. The run's large payments can put a payer in the
+        // lowest limit tier, so use the score in the response.
         let is_risky = response.body["risk_score"].as_f64().is_some_and(|it| it >= 0.8);
         let major = if is_risky { major.min(100) } else { major };
         ensure!(
@@ -194,7 +196,7 @@ fn collecting(model: &Model, draw: &mut Draw, at: usize) -> Action {
         if model.paused[from] {
             return expect(response, &["later"]).map(|()| "paused");
         }
-        // Cover for other reported tokens is not touched; the account pays the rest.
+        // Money that covers other reported tokens is left alone; the account pays any shortfall.
         let own = if model.tokens[at].is_reported { spent } else { 0 };
         let cover = model.covers[from].amount;
         model.covers[from].amount -=
@@ -205,7 +207,8 @@ fn collecting(model: &Model, draw: &mut Draw, at: usize) -> Action {
     })
 }
 
-/// Judges the response for a token that changes nothing now; none if the token is good.
+/// Checks the response for a token that cannot be used now, such as a spent or expired one, and
+/// returns the outcome. Returns `None` if the token is usable.
 fn unusable(
     model: &Model,
     token: &Token,

@@ -1,4 +1,5 @@
-//! Sheets of the staff and vouchers of customers (docs/guides/vouchers.md).
+//! Voucher sheets that staff issue, and single vouchers that customers create
+//! (docs/guides/vouchers.md).
 
 use super::action::{Action, Draw, Feature, Retry, Verdict, operation};
 use super::http::{Request, Response, list, number, text};
@@ -33,7 +34,8 @@ pub(super) const FEATURE: Feature = Feature {
     },
 };
 
-/// After the last day, a shop's signed claim still pays for this long.
+/// Grace period after a voucher's last day during which a shop's signed claim is still paid, in
+/// seconds.
 const GRACE: u64 = 7 * DAY;
 const OWN_OPEN_MAX: usize = 5;
 
@@ -45,11 +47,12 @@ pub(super) struct Sheet {
     until: u64,
     is_own: bool,
     is_stopped: bool,
-    /// Only claims are paid, and the money stays held.
+    /// Whether the sheet is cancelled: its money stays held, and only signed claims are paid.
     is_cancelled: bool,
-    /// Whether the register has lost it. It may have been printed, so the bank does not print it again.
+    /// Whether a restore lost the sheet from the customer database. It may already have been
+    /// printed, so the bank refuses to print it again.
     is_recovered: bool,
-    /// Each voucher's codes, once they were handed out.
+    /// Each voucher's codes. Empty until the sheet is printed.
     printed: Vec<Value>,
     paid_to: Vec<Option<Customer>>,
 }
@@ -85,7 +88,7 @@ impl Sheet {
     }
 }
 
-/// The register is back at a backup.
+/// Updates the model after the customer database is restored from a backup.
 pub(super) fn restore(model: &mut Model, backup: &Model) {
     model.sheets[backup.sheets.len()..].iter_mut().for_each(|it| it.is_recovered = true);
 }
@@ -146,7 +149,7 @@ pub(super) fn make(_: &Model, draw: &mut Draw) -> Option<Action> {
     ))
 }
 
-/// A sheet's index, and a place on it.
+/// A sheet's index in the model, and the voucher's index on that sheet.
 type Voucher = (usize, usize);
 
 fn pick(model: &Model, draw: &mut Draw) -> Option<Voucher> {
@@ -160,7 +163,7 @@ fn take(model: &Model, draw: &mut Draw, field: &str) -> Option<Action> {
     Some(taking(model, draw, voucher, field, at_desk))
 }
 
-/// Redeems a voucher that is still good, without a customer's login.
+/// Generates a staff redemption of a valid voucher, which needs no customer login.
 pub(super) fn take_at_desk(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick(&model.sheets, |it| it.can_pay(model) && it.is_open(model))?;
     let place = draw.pick(&model.sheets[at].paid_to, Option::is_none)?;
@@ -194,7 +197,8 @@ fn claim(model: &Model, draw: &mut Draw) -> Option<Action> {
     Some(claiming(model, draw, voucher))
 }
 
-/// A shop's phone hands in a voucher that it took offline.
+/// Builds the action in which a shop's phone submits a signed claim for a voucher that it accepted
+/// offline.
 fn claiming(model: &Model, draw: &mut Draw, (at, place): Voucher) -> Action {
     let (sheet, network, time) = (&model.sheets[at], draw.network, draw.time);
     let to = draw.other_than(sheet.from);
@@ -221,7 +225,8 @@ fn claiming(model: &Model, draw: &mut Draw, (at, place): Voucher) -> Action {
     action.retry(Retry::Promptly)
 }
 
-/// The first to hand a voucher in is paid. `word` is the bank's outcome.
+/// Checks a redemption against the rule that only the first is paid, and updates the model. `word`
+/// is the outcome that the bank reported.
 fn redeem(
     model: &mut Model,
     (at, place): Voucher,

@@ -1,11 +1,12 @@
-//! What a payee sees of the list of stopped phones, and of refunds that the list cannot vouch for.
+//! Tests how the wallet shows the age of its list of frozen phones, and refunds that it cannot
+//! verify offline.
 
 use super::{ask, copied, keep, paste, pay};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
-/// Sets the page's clock, relative to the real one.
+/// Offsets the page's clock from the real time by `hours`.
 fn shift_clock(window: &Window<'_>, hours: i32) {
     let script = format!(
         "window.realNow ??= Date.now; Date.now = () => window.realNow() + {hours} * 3600000"
@@ -22,7 +23,7 @@ fn till_shows_age_of_alerts_and_warns_after_a_day() {
     ravi.sees("Hold this to").unwrap();
     ravi.sees("List of stopped phones: up to date").unwrap();
     keep(&ravi, "alerts-current");
-    // Unlike a sale's code, this one outlasts the clock changes.
+    // Use the printed QR code, which unlike a sale's code does not expire when the clock shifts.
     ravi.press("Make a code for the wall").unwrap();
     ravi.sees("Scan, type the amount, pay").unwrap();
     bank.close().unwrap();

@@ -1,5 +1,5 @@
-//! The Android app's library and a joined laptop, against a real gateway. Java, Bluetooth and the
-//! page are tested in `testnet/android`.
+//! Tests the Android app's native library and a laptop enrolled with `hundi join`, against a real
+//! gateway. The Java, Bluetooth and UI layers are tested in `testnet/android`.
 
 mod till;
 
@@ -64,7 +64,8 @@ impl Phone {
         until("it is confirmed", || self.get("/v1/phone")["digits"].is_null());
     }
 
-    /// Stops it without a shutdown, as Android does.
+    /// Stops the app without a graceful shutdown, as Android does. Returns its settings for a
+    /// restart.
     fn kill(self) -> Value {
         self.settings
     }
@@ -176,7 +177,8 @@ fn a_named_link_carries_the_bluetooth_session_and_a_poster_has_none() {
     let payment = asha.post("/v1/payments", link);
     assert_eq!(payment["search_s"], 30);
 
-    // Nobody was found, and the battery dies. The payment goes through the bank later.
+    // The payer's app dies before it finds the payee over Bluetooth. The payment later settles
+    // through the bank.
     let asha = Phone::start(asha.kill());
     bank.reopen().unwrap();
     [&asha, &ravi].iter().for_each(|phone| phone.waits_for(&payment, "settled"));
@@ -193,7 +195,7 @@ fn a_keystore_failure_destroys_nothing_and_a_wrong_clock_is_corrected() {
         assert!(!phone.app.start(&settings.to_string(), key));
         assert_eq!(phone.call("/v1/join", json!({}))["refused"]["code"], "keystore");
     }
-    // A stale offset of 40 days has the effect of a clock that was changed by as much.
+    // A stale stored offset of 40 days simulates a system clock that was changed by that much.
     let file = bank.dir().join("Asha/wallet/bank.json");
     let mut stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     stored["clock_ahead_ms"] = json!(-40 * 86_400_000_i64);
@@ -243,7 +245,7 @@ fn phones_find_each_other_on_a_wifi_without_internet_and_carry_payments() {
         bank.close().unwrap();
         let [asha, ravi, lata] =
             phones.map(|it| json!({ "dir": it["dir"], "origin": it["origin"] }));
-        // Only Lata's side of the cable will reach the bank.
+        // Only Lata's network namespace will be able to reach the bank.
         let [asha, ravi] = street.at_box(|| Ok([asha, ravi].map(Phone::start)));
         let lata = Phone::start(lata);
         let payment = asha.pay(&ravi, 900);
@@ -270,7 +272,7 @@ fn phones_pay_through_a_box_and_reject_one_with_another_key() {
         for phone in [&asha, &ravi] {
             phone.post("/v1/boxes", json!({ "boxes": [name] }));
         }
-        // The list survives a restart without the page.
+        // The list of village hubs survives a restart without the web UI.
         let ravi = Phone::start(ravi.kill());
         for phone in [&asha, &ravi] {
             until("the box answers", || phone.get("/v1/phone")["boxes"] == json!([name]));
@@ -310,7 +312,7 @@ fn a_bound_voucher_is_signed_over_to_one_shop_even_after_a_crash() {
     let to = |shop: &Phone| json!({ "text": text, "payee": shop.get("/v1/status")["author"] });
     let claim = asha.post("/v1/vouchers/sign", to(&ravi));
 
-    // As if it had aborted while opening its index.
+    // Simulate a crash while the store was opening its index.
     let (settings, marker) = (asha.kill(), bank.dir().join("Asha/wallet/store/index.opening"));
     std::fs::write(&marker, "").unwrap();
     let asha = Phone::start(settings);

@@ -1,18 +1,19 @@
-//! Wherever somebody gets, the wallet says what has happened, once, and how to go on.
+//! Tests the wallet's feedback: each payment is announced once, the history is complete, and every
+//! error offers a next step.
 
 use super::keep;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
 use serde_json::{Value, json};
 
-/// Asks the device in the page.
+/// Calls the device API of the wallet running in the page.
 fn device(phone: &Window<'_>, path: &str, body: &Value) -> Value {
     phone
         .run(&format!("return import('/page/device.js').then((it) => it.ask({path:?}, {body}))"))
         .unwrap()
 }
 
-/// Begins a sale, and returns its link.
+/// Starts a sale and returns its payment request URI.
 fn sell(shop: &Window<'_>, sum: &str) -> Value {
     sum.chars().for_each(|key| shop.press(&key.to_string()).unwrap());
     shop.press("Get paid").unwrap();
@@ -20,7 +21,8 @@ fn sell(shop: &Window<'_>, sum: &str) -> Value {
     shop.run("return JSON.parse(localStorage.sale).request.uri").unwrap()
 }
 
-/// Notes what is said aloud, with voices that come late, as those of Chrome do.
+/// Script that mocks speech synthesis and records the spoken text. Its voices load late, as
+/// Chrome's do.
 const VOICES: &str = "
     let voices = [];
     const speech = Object.assign(new EventTarget(), {
@@ -45,7 +47,8 @@ fn each_payment_is_told_once_whatever_the_shop_looks_at() {
         || shop.run("return sessionStorage.said ?? ''").unwrap().as_str().unwrap().to_owned();
     let hears = |sum: &str| shop.until(|| Ok(said().contains(sum)), sum).unwrap();
 
-    // While it scans; and "Back" there leads to the sale.
+    // A payment arrives while the shop's scanner is open. "Back" in the scanner returns to the
+    // sale.
     let uri = sell(&shop, "40");
     shop.press("Scan their screen").unwrap();
     shop.press("Back").unwrap();
@@ -55,7 +58,8 @@ fn each_payment_is_told_once_whatever_the_shop_looks_at() {
     shop.press("Next customer").unwrap();
     hears("₹40");
 
-    // After it has left the code: no sale stays open for the next customer to leave by.
+    // A payment arrives after the shop has left the QR screen. The sale must close, so that the
+    // next customer cannot pass it off as theirs.
     let uri = sell(&shop, "41");
     shop.run("history.back()").unwrap();
     shop.sees("Pay somebody").unwrap();
@@ -63,7 +67,7 @@ fn each_payment_is_told_once_whatever_the_shop_looks_at() {
     hears("₹41");
     assert_eq!(shop.run("return localStorage.sale ?? null").unwrap(), Value::Null);
 
-    // Two while the page is closed.
+    // Two payments arrive while the wallet is closed.
     let wall = device(&shop, "/v1/requests", &json!({ "standing": true, "expires_s": 999_999 }));
     let page = shop.run("return location.href").unwrap();
     shop.go(&format!("{}v1/bank", page.as_str().unwrap())).unwrap();
@@ -109,7 +113,7 @@ fn the_list_has_all_payments_of_the_account_however_many() {
     shop.write("input[type=search]", "2000").unwrap();
     shop.until(|| Ok(rows()? == 1), "the oldest").unwrap();
 
-    // What is given back at the counter is no income.
+    // A refund made through the customer portal's API reduces the amount received.
     let give_back = format!(
         "return import('/page/device.js').then(async ({{ ask }}) => {{
             const {{ token }} = await ask('/v1/logins/device', {{}});
@@ -141,7 +145,7 @@ fn what_cannot_be_done_is_said_with_a_way_on() {
     shop.press("Get paid").unwrap();
     shop.sees("Do you mean 12.50 or 1250?").unwrap();
 
-    // A code that has ended is not held up.
+    // An expired QR code is no longer displayed.
     let request =
         device(&shop, "/v1/requests", &json!({ "amount_minor": 4_000, "expires_s": 600 }));
     shop.run(&format!(
@@ -170,7 +174,7 @@ fn what_cannot_be_done_is_said_with_a_way_on() {
     shop.write("input[type=file]", picture.to_str().unwrap()).unwrap();
     shop.sees("cannot read that picture").unwrap();
 
-    // Another window wants the wallet.
+    // Another window asks to take over the wallet.
     shop.run("new BroadcastChannel('hundi').postMessage('wanted')").unwrap();
     shop.sees("open in another window").unwrap();
     keep(&shop, "elsewhere-dark");

@@ -18,7 +18,8 @@ const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; \
       this.addEventListener('message', ({ data }) => { window.isLost ||= data.id === -1; }); \
       post.call(this, { ...message, id: -1 }); \
     }";
-/// Keeps the bank's list from answering the lost request before the customer repeats it.
+/// Script that blocks requests for the external payment list, which would otherwise resolve the
+/// lost request before the customer retries it.
 const HIDE_LIST: &str = "const post = Worker.prototype.postMessage; \
     Worker.prototype.postMessage = function (message) { \
       if (!message.body?.path?.startsWith('/v1/external-payments?')) post.call(this, message); \
@@ -70,7 +71,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.press("Continue").unwrap();
     phone.sees("1,014").unwrap();
     phone.press("Open payment page").unwrap();
-    // The old document can vanish under a script.
+    // Ignore script errors, because navigation can unload the document mid-script.
     let reaches = |text| phone.until(|| Ok(phone.text().is_ok_and(|it| it.contains(text))), text);
     reaches("Paying as").unwrap();
     phone.press("Pay").unwrap();
@@ -79,7 +80,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.press("Done").unwrap();
     phone.sees("51,000").unwrap();
 
-    // A withdrawal whose reply is lost is repeated after a reload, and charged once.
+    // A withdrawal whose response is lost is retried after a reload, and charged once.
     phone.press("Withdraw").unwrap();
     phone.write("[name=bank]", "Access").unwrap();
     phone.write("[name=number]", "0690000031").unwrap();
@@ -102,7 +103,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     let text = phone.text().unwrap();
     assert!(text.matches("510.75").count() == 1 && !text.contains("External payments"), "{text}");
 
-    // No rail pays Pix. A UPI link is paid by conversion.
+    // No provider supports Pix. A UPI link is paid with a currency conversion.
     phone.press("Pay somebody").unwrap();
     scan(&phone, PIX);
     phone.sees("This is a Pix code").unwrap();
@@ -112,7 +113,8 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.sees("1 NGN =").unwrap();
     phone.sees("<b>Chai").unwrap();
     phone.sees("This name comes from the code").unwrap();
-    // A quote with a rate lasts a minute, after which the wallet shows a new one.
+    // An exchange quote expires after a minute and is replaced, so keep confirming until the
+    // payment succeeds.
     let is_paid = || {
         phone.run("document.querySelector('.sign')?.click()")?;
         Ok(phone.text()?.contains("●●● Paid"))
@@ -120,7 +122,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.until(is_paid, "a paid code").unwrap();
     phone.press("Done").unwrap();
 
-    // So is a typed UPI ID.
+    // A typed UPI ID is also paid with a currency conversion.
     phone.press("Pay somebody").unwrap();
     phone.press("To a number").unwrap();
     phone.sees("UPI ID").unwrap();

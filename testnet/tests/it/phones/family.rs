@@ -1,4 +1,5 @@
-//! A delegate and a minor, from the invitation to an approved payment.
+//! Tests delegated spending and children's accounts in the wallet, from the invitation to an
+//! approved payment.
 
 use super::{ask, copied, keep, keeps_page, paste, pay};
 use hundi_testnet::harness::browser::{Driver, Window};

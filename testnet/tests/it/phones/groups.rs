@@ -1,4 +1,5 @@
-//! Groups on real phones: edited with and without a network, at boxes, late, and by a page that is not the newest.
+//! Browser tests of bill-splitting groups: edits made online, offline and through village hubs,
+//! late synchronisation, and an outdated wallet version.
 
 use super::village::{BOXES, Street};
 use super::{keep, keeps_page, paste};
@@ -11,7 +12,8 @@ use hundi_testnet::town::paths;
 use hundi_testnet::town::world::copy_dir;
 use serde_json::{Value, json};
 
-/// Phones that have joined their bank, each by a road of its own.
+/// Enrols one phone per name. Each connects through its own proxy, so that a test can take it
+/// offline.
 fn phones<'d, const N: usize>(
     bank: &Counter,
     driver: &'d Driver,
@@ -28,7 +30,7 @@ fn phones<'d, const N: usize>(
     })
 }
 
-/// From wherever somebody is, as after closing the page.
+/// Reloads the wallet and opens the groups screen, whichever screen was shown before.
 fn open_groups(phone: &Window<'_>) {
     phone.run("window.isOld = true; location.reload()").unwrap();
     let purse = "return !window.isOld && (document.querySelector('.purse')?.click(), Boolean(document.querySelector('.leads')))";
@@ -43,7 +45,7 @@ fn open_bill(phone: &Window<'_>, title: &str) {
     phone.press(title).unwrap();
 }
 
-/// Returns the invitation's link.
+/// Creates the group "Friday" and returns its invitation link.
 fn begin(phone: &Window<'_>) -> String {
     phone.press("New group").unwrap();
     phone.write("input[name=group]", "Friday").unwrap();
@@ -70,7 +72,7 @@ fn add_bill(phone: &Window<'_>, title: &str, sum: &str) {
     phone.sees("Who paid").unwrap();
 }
 
-/// Selects what a field has, types over it, and presses the keyboard's key.
+/// Replaces a field's text and presses Enter.
 fn retype(phone: &Window<'_>, name: &str, text: &str) {
     phone
         .write(&format!("input[name={name}]"), &format!("\u{e009}a\u{e000}{text}\u{e007}"))
@@ -122,7 +124,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     add_bill(asha, "Dinner", "1,240");
     seen(asha, "₹248", "groups-bill");
 
-    // Two lose their network, close the page, and each corrects the sum.
+    // Two members go offline, reload the wallet and make conflicting edits to the amount.
     for (phone, road, sum) in [(ravi, ravis, "1300"), (meena, meenas, "१२५०")] {
         phone.sees("Dinner").unwrap();
         road.close();
@@ -139,7 +141,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     asha.sees("Ravi: ₹1,300").unwrap();
     asha.press("Meena: ₹1,250").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("Which is right?")), "one sum").unwrap();
-    // A sum that cannot be read is not passed over.
+    // An amount that cannot be parsed blocks the collection instead of being ignored.
     retype(asha, "sum", "12,50");
     asha.sees("12.50").unwrap();
     asha.press("Collect ₹1,250").unwrap();
@@ -149,7 +151,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     asha.press("Ask everybody to pay").unwrap();
     asha.sees("1 of 5 have paid").unwrap();
 
-    // Meena pays in the group, Kiran on his first screen. Dev will not.
+    // Meena pays from the group screen and Kiran from his home screen. Dev declines.
     meena.press("Pay my ₹250").unwrap();
     kiran.run("location.reload()").unwrap();
     seen(kiran, "Dinner: ₹250", "groups-card");
@@ -167,7 +169,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     kiran.sees("your share came back").unwrap();
     assert_eq!(held(&bank), 0);
 
-    // He had only tea.
+    // Dev had only tea, so split the bill by item and collect again.
     tick(asha, "By item");
     for (item, price) in [("Thali", "1200"), ("Tea", "50")] {
         asha.write("input[name=what]", item).unwrap();
@@ -248,7 +250,8 @@ fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
     });
 }
 
-/// No month passes here: the phone misses what a month brings. The bank's page changes meanwhile.
+/// One phone is offline for a month's worth of edits (no time actually passes), while the bank
+/// deploys a new wallet version.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_not() {
@@ -295,7 +298,8 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     asha.sees("earlier invitations have ended").unwrap();
     asha.press("To the bills").unwrap();
     add_bill(asha, "Present", "500");
-    // The code of a sale names no shop: it would stay open, and could be paid again.
+    // A single sale's QR code is refused as the bill's payee: the sale would stay open and could be
+    // paid again.
     let sale = "return import('/page/device.js').then(({ ask }) => ask('/v1/requests', { amount_minor: 50000 })).then((it) => it.uri)";
     let sale = meena.run(sale).unwrap();
     asha.run("const to = document.querySelector('select'); to.value = 'scan'; to.dispatchEvent(new Event('change'))").unwrap();
@@ -306,7 +310,7 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     asha.sees("Who paid").unwrap();
     meena.sees("The others go on without you").unwrap();
 
-    // His page is the older one, and has its groups.
+    // Ravi reconnects and catches up, still running the older wallet version.
     ravis.reopen();
     ravi.press("Back").unwrap();
     ["Present", "Milk 1", "Bus", "2 people"].into_iter().for_each(|it| ravi.sees(it).unwrap());
@@ -314,7 +318,8 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     asha.sees("Bus").unwrap();
     assert!(!meena.text().unwrap().contains("Present"));
 
-    // The newer one comes with them, so that they open without a network.
+    // The new version is cached together with its groups module, so that groups open offline after
+    // the update.
     let waits = "return navigator.serviceWorker.getRegistration().then((it) => it.update().catch(() => {}).then(() => Boolean(it.waiting)))";
     ravi.until(|| Ok(ravi.run(waits)? == true), "a version that waits").unwrap();
     let newer = "return caches.keys().then((all) => Promise.all(all.map((it) => caches.match('/page/groups/groups.wasm', { cacheName: it }))))

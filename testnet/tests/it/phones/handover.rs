@@ -1,6 +1,6 @@
-//! A seeded day at the till. In every link state the shop leaves its sale in every way, both phones
-//! press the other buttons of a sale, and each screen must agree with who ends up with the money.
-//! `HUNDI_TILL_SEED` selects another day.
+//! Seeded test of sales between two wallets. For each combination of online and offline, the shop
+//! ends its sale in every possible way and both sides press the optional buttons. Every screen must
+//! agree with who ends up with the money. `HUNDI_TILL_SEED` sets the seed.
 
 use super::{ask, copied, keep, keeps_page, paste};
 use crate::until;
@@ -21,11 +21,11 @@ struct Till<'d> {
     bank: Counter,
     shop: Window<'d>,
     payer: Window<'d>,
-    /// Whether the shop and the payer have a network.
+    /// Whether the shop and the payer, in that order, are online.
     is_online: [bool; 2],
-    /// The rupees that the screens have promised the shop.
+    /// Total that the screens have told the shop it will receive, in rupees.
     promised: u64,
-    /// The proof of the last payment that the shop has scanned.
+    /// The QR code text of the last payment that the shop scanned.
     old_proof: Option<String>,
 }
 
@@ -50,7 +50,7 @@ impl Till<'_> {
         total / 100 - 5_000
     }
 
-    /// Checks that neither screen denies a payment that will be made.
+    /// Asserts that neither screen reports a failure for a payment that will settle.
     fn check_screens(&self, step: &str) {
         for text in [&self.shop, &self.payer].map(|it| it.text().unwrap().to_lowercase()) {
             let denies = ["not paid", "nothing was paid", "no answer"].map(|it| text.contains(it));
@@ -58,7 +58,7 @@ impl Till<'_> {
         }
     }
 
-    /// Scans the open sale, and returns when Pay is offered.
+    /// Scans the shop's open sale on the payer's phone, and waits for the Pay button.
     fn scan_sale(&self, rupees: u64) {
         let picture = self.bank.dir().join("code.png");
         self.shop.picture(Some(".code"), &picture).unwrap();
@@ -71,7 +71,7 @@ impl Till<'_> {
         self.payer.sees(&format!("Pay ₹{rupees}")).unwrap();
     }
 
-    /// An earlier customer's proof does not pay the open sale.
+    /// Scans an earlier payment's QR code, and checks that it does not pay the open sale.
     fn scan_old_proof(&self, proof: &str) {
         self.shop.press("Scan their screen").unwrap();
         paste(&self.shop, proof);
@@ -80,7 +80,7 @@ impl Till<'_> {
         self.shop.sees("Copy it as a link").unwrap();
     }
 
-    /// Presses the buttons that follow a paid sale, none of which moves money.
+    /// Presses the optional buttons shown after a paid sale. None of them moves money.
     fn exchange_receipts(&self, step: &str) {
         let (shop, payer) = (&self.shop, &self.payer);
         shop.press("Say it again").unwrap();
@@ -115,13 +115,14 @@ impl Till<'_> {
         if let Some(proof) = self.old_proof.take() {
             self.scan_old_proof(&proof);
         }
-        // Paying takes two taps and a scan: the first is in `scan_sale`.
+        // Paying takes a scan and two taps; `scan_sale` makes the first tap.
         self.scan_sale(rupees);
         payer.press(&format!("Pay ₹{rupees}")).unwrap();
         if shop_online && payer_online {
             wait_for(payer, ".green");
         } else {
-            // The proof needs no tap, and nothing claims that the shop has seen it.
+            // The payment's QR code appears without a tap, and neither screen claims that the shop
+            // has received it.
             payer
                 .sees(if payer_online { "Their phone is offline" } else { "Do not pay again" })
                 .unwrap();
@@ -160,7 +161,8 @@ impl Till<'_> {
         self.promised += rupees;
     }
 
-    /// A late payment must not pass for the open sale, which has the same amount.
+    /// Checks that a late payment for an earlier sale is not mistaken for the open sale of the same
+    /// amount.
     fn pay_after_the_shop_has_moved_on(&self, button: &str, warning: &str) {
         let picture = self.bank.dir().join("code.png");
         ask(&self.shop, "30", "tea", &picture);
@@ -174,7 +176,8 @@ impl Till<'_> {
         self.payer.press("Done").unwrap();
     }
 
-    /// With both phones online again, the shop has every sale, and is asked about the cancelled one.
+    /// With both phones online again, checks that every sale settles and that the shop is asked
+    /// whether to refund the cancelled one.
     fn settle(&mut self, cancelled: Option<u64>, gives_back: bool) {
         until("the bank has paid every sale", || self.takings() == self.promised);
         if let Some(rupees) = cancelled {
@@ -236,7 +239,8 @@ fn screens_agree_with_the_money_in_every_link_state() {
         let (mut cancelled, large) = (None, usize::from(dice("large")[0]) % actions.len());
         for (at, action) in actions.into_iter().enumerate() {
             rupees += 1;
-            // One sale is above what an offline payment can be, and so is paid from the account.
+            // When the payer is online, one sale exceeds the offline cap per payment, and so is
+            // paid from the account.
             let price = if links[1] && at == large { rupees + 600 } else { rupees };
             till.sell(price, action, dice(&at.to_string()));
             cancelled =

@@ -1,4 +1,5 @@
-//! The wallet's moments: a sum in parts, the evening, a friend who asks, the lock, a laptop, and where nobody should join.
+//! Wallet scenarios: a multi-part payment, the daily summary, money requests, the passkey lock,
+//! logging in a laptop, and the install prompt on iOS.
 
 use super::{ask, copied, keep, keeps_page, paste, pay};
 use crate::accessible::Judge;
@@ -8,7 +9,7 @@ use hundi_testnet::harness::camera::film;
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
-/// Somebody who has 50: 20 and 20 are set aside, and 10 are on the account.
+/// Enrols a customer who has ₹50: two offline grants of ₹20, and ₹10 in the account.
 fn with_50<'d>(bank: &Counter, driver: &'d Driver, name: &str) -> Window<'d> {
     let invitation = json!({ "name": name, "limit_minor": 4_000, "fund_minor": 5_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
@@ -19,7 +20,7 @@ fn with_50<'d>(bank: &Counter, driver: &'d Driver, name: &str) -> Window<'d> {
     phone
 }
 
-/// Presses a button that shares, and returns the kind of file that apps are offered, and its width.
+/// Presses a share button, and returns the MIME type and width of the shared image.
 fn shared(phone: &Window<'_>, button: &str) -> Value {
     let take = "window.shared = null; navigator.canShare = () => true;
         navigator.share = async ({ files: [file] }) => { window.shared = [file.type, (await createImageBitmap(file)).width]; }";
@@ -33,7 +34,7 @@ fn reload(phone: &Window<'_>) {
     phone.run("document.body.replaceChildren(); location.reload()").unwrap();
 }
 
-/// Either page is closed at every step.
+/// Both wallets are reloaded between steps, to check that their state persists.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
@@ -52,7 +53,7 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     asha.sees("Sent. Do not pay again").unwrap();
     reload(&asha);
     let codes = copied(&asha);
-    // The first code has one part, and is no payment.
+    // The first QR code alone holds only part of the payment, so it is not accepted yet.
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, codes.lines().next().unwrap());
     ravi.sees("1 of").unwrap();
@@ -73,7 +74,8 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     asha.press("Done").unwrap();
     asha.sees("balance ₹20 offline ₹10").unwrap();
 
-    // It is one payment for both, also by the bank's list, and so is what is given back of it.
+    // After syncing with the bank, both wallets list the multi-part payment as one row, and its
+    // refund as another.
     bank.reopen().unwrap();
     asha.sees("You have ₹20").unwrap();
     ravi.press("Done").unwrap();
@@ -95,7 +97,7 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     }
 }
 
-/// Has a phone's owner ask an account for money at the counter.
+/// Sends a money request from this phone's owner to `account`, through the customer API.
 fn asks_for(phone: &Window<'_>, account: &Value, minor: u64) {
     let order = json!({ "from": account, "amount_minor": minor, "memo": "bus" });
     let script = format!(
@@ -118,7 +120,7 @@ fn a_friend_asks_and_hears_that_it_was_paid() {
     asha.press("No").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("asks for")), "no card").unwrap();
 
-    // More than the account holds beside the limit.
+    // Request more than the account holds outside the offline limit.
     asks_for(&ravi, &account, 4_500);
     asha.sees("Ravi asks for ₹45").unwrap();
     keep(&asha, "asked");
@@ -130,7 +132,7 @@ fn a_friend_asks_and_hears_that_it_was_paid() {
     assert!(!asha.text().unwrap().contains("asks for"));
     ravi.sees("today ₹45").unwrap();
 
-    // What the bank has paid is given back by the bank.
+    // An online payment is also refunded online.
     ravi.press("+ ₹45").unwrap();
     ravi.press("Give it back").unwrap();
     ravi.press("Give ₹45 back").unwrap();
@@ -143,7 +145,7 @@ fn a_friend_asks_and_hears_that_it_was_paid() {
 #[ignore = "browser: needs chromium, page, axe"]
 fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let_in() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
-    // Browsers keep passkeys for names alone.
+    // WebAuthn needs a host name, not an IP address.
     let address = format!("http://localhost:{}", bank.people().unwrap().port());
     bank.set(&format!("people_url = {address:?}")).unwrap();
     let seen = bank.dir().join("seen.y4m");
@@ -172,7 +174,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     follow(&laptop, "Log in with your wallet");
     let code = bank.dir().join("code.png");
     laptop.picture(Some(".login-code"), &code).unwrap();
-    // A picture may have been sent by anybody.
+    // A login QR code in an image file is refused, because anybody could have sent it.
     asha.press("Pay somebody").unwrap();
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
     asha.sees("Only scan it from your own computer").unwrap();
@@ -197,14 +199,14 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     asha.press("Done").unwrap();
     laptop.sees("You can pay online").unwrap();
     laptop.sees("Asha").unwrap();
-    // Nobody else takes it over.
+    // A second customer cannot reuse the login code.
     ravi.press("Pay somebody").unwrap();
     ravi.press("It is mine").unwrap();
     ravi.sees("This code was used").unwrap();
     ravi.press("No").unwrap();
     film(&seen, &[]).unwrap();
 
-    // The counter is behind the lock each time.
+    // The wallet keeps no portal token, so every visit to the customer portal needs the lock.
     for button in ["until", "Your account", "Open it at your bank"] {
         asha.press(button).unwrap();
     }
@@ -229,7 +231,8 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     asha.sees("Sent. Do not pay again").unwrap();
 }
 
-/// A phone chooses the code, and still makes no login that may do more than its own.
+/// A phone can choose the login code that it approves, but cannot use that to create a more
+/// privileged kind of token.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn no_code_logs_in_by_a_token_of_another_kind() {
@@ -243,12 +246,13 @@ fn no_code_logs_in_by_a_token_of_another_kind() {
         );
         assert_eq!(asha.run(&script).unwrap(), status, "{token}");
     }
-    // A link that somebody has sent logs nobody in.
+    // A login code opened as a link is refused.
     let page = asha.run("return location.origin").unwrap();
     asha.go(&format!("{}/#HUNDI-LOGIN:00", page.as_str().unwrap())).unwrap();
     asha.sees("Only scan it from your own computer").unwrap();
 
-    // An iPhone's tab says so before there is a key.
+    // In an iPhone browser tab, the wallet asks to be added to the home screen before it creates a
+    // key.
     let iphone = driver.open(PHONE, true).unwrap();
     let source = "navigator.standalone = false";
     iphone.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": source })).unwrap();

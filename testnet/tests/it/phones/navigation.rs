@@ -1,4 +1,5 @@
-//! The home screen, Back, deliberate taps, paying somebody again, and the customer's country.
+//! Tests the wallet's navigation: the home screen, the Back button, accidental taps and repeat
+//! payments. Also covers local currency formats, voucher migration and group members.
 
 use super::{keep, mostly_pays, paste};
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -25,7 +26,8 @@ fn payer_keeps_their_place_and_pays_again_offline() {
     mostly_pays(&asha);
     let places = button_places(&asha);
 
-    // An amount from the keypad survives the scan, and Pay cannot be hit as it appears.
+    // An amount typed on the keypad survives the scan. The Pay button ignores taps when it first
+    // appears.
     asha.press("Get paid").unwrap();
     ["4", "0"].into_iter().for_each(|key| asha.press(key).unwrap());
     asha.press("Pay somebody").unwrap();

@@ -1,5 +1,6 @@
-//! A closed wallet is told. No browser here reaches its maker's push service: the page subscribes at a stand-in, and the browser's
-//! tools hand the keeper what the bank has sealed.
+//! Tests Web Push notifications to a closed wallet. The browser cannot reach a real push service,
+//! so the page subscribes at a mock, and DevTools delivers the bank's decrypted message to the
+//! service worker.
 
 use super::{keep, keeps_page};
 use crate::receiver::Receiver;
@@ -8,7 +9,8 @@ use hundi_testnet::harness::counter::Counter;
 use serde_json::{Value, json};
 use web_push_native::p256::SecretKey;
 
-/// The browser's side of a subscription, with a key that the page's own cryptography makes.
+/// Script that mocks `PushManager.subscribe` with a Web Crypto key pair, and returns the private
+/// key.
 const STAND_IN: &str = "
     const text = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll('+', '-').replaceAll('/', '_');
     return crypto.subtle.generateKey({ name: 'ECDH', namedCurve: 'P-256' }, true, ['deriveBits']).then(async (pair) => {
@@ -45,7 +47,7 @@ fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
     settings(&ravi);
     ravi.sees("This phone is notified while").unwrap();
 
-    // Another page of the bank is no wallet.
+    // Close the wallet by navigating to another page of the same origin.
     let origin = format!("http://{}", bank.people().unwrap());
     ravi.go(&format!("{origin}/counter")).unwrap();
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
@@ -69,7 +71,8 @@ fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
             "₹1,23,456.50 का भुगतान नहीं हुआ|<b>आशा को",
         ),
     ] {
-        // A new profile has one keeper. Looking at what is shown too early loses it, so it is handed in until it is seen.
+        // A fresh profile has one service worker, with ID 0. Listing notifications too early loses
+        // the new one, so redeliver until it appears.
         let push = json!({ "origin": origin, "registrationId": "0", "data": data });
         let is_shown = || {
             Ok(ravi.run(SHOWN)? == json!([shown])

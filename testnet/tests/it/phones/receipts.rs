@@ -1,4 +1,5 @@
-//! The wallet's screens at an offline till. The full matrix of ways to pay is in `app/till.rs`.
+//! Tests the wallet's screens at an offline shop. The full matrix of payment methods is in
+//! `app/till.rs`.
 
 use super::{ask, copied, keeps_page, paste, pay};
 use hundi_testnet::harness::browser::Driver;
@@ -46,7 +47,8 @@ fn an_offline_shop_counts_a_payment_from_the_account_once() {
     ravi.until(is_reported, "the bank's report").unwrap();
     ravi.sees("today ₹800").unwrap();
 
-    // The links of older wallets are unmarked. Their wall codes are renewed all the same.
+    // Links from older wallets are not marked as reusable. A saved payee's link must still be
+    // updated when a newer one is scanned.
     let wall = |days: u32| {
         let body = json!({ "standing": true, "expires_s": days * 86_400 });
         let script =
@@ -69,13 +71,14 @@ fn an_offline_shop_counts_a_payment_from_the_account_once() {
     let saved = "return JSON.parse(localStorage.people).people[0].link";
     asha.until(|| Ok(asha.run(saved)? == newer), "the newer code").unwrap();
 
-    // A sale outlives the clock correction under which it began.
+    // An open sale stays open when the clock offset changes after it began.
     let script = "const request = { expires: Date.now() / 1000 + 3600 };
         localStorage.sale = JSON.stringify({ request, ahead: -86400 });
         return import('/page/sale.js').then((it) => it.openSale() !== null)";
     assert_eq!(ravi.run(script).unwrap(), true);
 
-    // A clock's error and the time that it shows to have passed between two runs, in minutes.
+    // Each case: the stored clock offset and the apparent time between two runs, in minutes, and
+    // whether that means the clock was changed.
     for (ahead, gap, was_set) in
         [(20, -19, true), (20, 600, false), (-1_440, 1_445, true), (-20, 600, false)]
     {

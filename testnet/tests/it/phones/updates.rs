@@ -1,6 +1,8 @@
-//! A bank serves a new version of the page. It begins with a start of the page, never in the middle.
+//! Tests wallet updates. A new version takes effect at the next page load, never while the wallet
+//! is in use.
 //!
-//! No test loads a page while one keeper hands over to the next: under a driver, Chromium may never finish such a load.
+//! No test loads a page while one service worker is replacing another: under WebDriver, Chromium
+//! may never finish such a load.
 
 use super::{edit_page_file, keeps_page};
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -12,10 +14,11 @@ use std::time::{Duration, Instant};
 
 const WAITS: &str =
     "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it.waiting))";
-/// How long a keeper is left alone before it is stopped.
+/// How long to wait for the old service worker to exit before stopping it by force.
 const IDLE: Duration = Duration::from_secs(5);
 
-/// Has the phone fetch a version that says "Pay someone".
+/// Deploys a wallet version whose button reads "Pay someone", and waits until the phone has
+/// downloaded it.
 fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
     keeps_page(phone);
     let page = bank.dir().join("next");
@@ -28,8 +31,8 @@ fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
     assert!(phone.text().unwrap().contains("Pay somebody"), "it changes under somebody's hands");
 }
 
-/// Waits until no version waits. Any request at the wrong moment keeps the old keeper running, and a browser with a driver never
-/// stops an idle one.
+/// Waits until the new service worker is active. A badly timed request keeps the old one running,
+/// and under WebDriver the browser never stops an idle worker, so this stops it after `IDLE`.
 fn handed_over(phone: &Window<'_>) {
     let mut since = Instant::now();
     let is_done = || {
@@ -65,7 +68,7 @@ fn a_new_page_takes_no_scanned_link_off_the_screen() {
     fetch_next(&mut bank, &ravi);
     ravi.run("location.hash = 'scanned'").unwrap();
     ravi.sees("This is not a request for money").unwrap();
-    // Another tab has the next version begin.
+    // Activate the new version, as another tab would.
     let begin = "navigation.onnavigate = () => { window.isLeft = true; };
         navigator.serviceWorker.oncontrollerchange = () => { window.stays = !window.isLeft; };
         return navigator.serviceWorker.getRegistration().then((it) => it.waiting.postMessage('begin'))";
@@ -81,7 +84,7 @@ fn a_rolling_upgrade_never_caches_two_versions() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     keeps_page(&ravi);
-    // The service worker comes from a gateway with another version than the one that serves the files.
+    // Simulate a service worker and wallet files that come from gateways of different versions.
     let page = bank.dir().join("mixed");
     copy_dir(&paths::page().unwrap(), &page).unwrap();
     let worker = std::fs::read_to_string(page.join("keeper.js")).unwrap();

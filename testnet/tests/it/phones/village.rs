@@ -1,5 +1,6 @@
-//! Phones at a village's box. The box has a network namespace of its own, joined by a cable with that of the phones and their bank, and
-//! the browsers count the bank's page as a public one. It needs root and `ip`, as the test of mDNS does.
+//! Tests phones at a village hub (box). The hub runs in its own network namespace, joined by a veth
+//! pair to that of the phones and the bank, and the browsers treat the bank's site as public. Needs
+//! root and `ip`, like the mDNS test.
 
 use super::{ask, keep, keeps_page, pay};
 use crate::accessible::Judge;
@@ -18,10 +19,10 @@ use std::net::TcpStream;
 use std::os::fd::AsFd;
 use std::process::Command;
 
-/// Two addresses of boxes, and one that is not private.
+/// Hub addresses: two private ones, and one that is not private.
 pub(super) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
 
-/// The namespaces of phones and of boxes; gone when dropped.
+/// Two linked network namespaces, one for phones and one for village hubs. Deleted on drop.
 pub(super) struct Street([String; 2]);
 
 fn ip(arguments: &str) -> String {
@@ -32,7 +33,7 @@ fn ip(arguments: &str) -> String {
 }
 
 impl Street {
-    /// Lays it, and has somebody play among the phones.
+    /// Creates the namespaces, and runs the test closure in the phones' namespace.
     pub(super) fn play(test: &str, play: impl FnOnce(&Self) + Send) {
         let street = Self([0, 1].map(|side| format!("hundi-{test}-{}-{side}", std::process::id())));
         let [phones, boxes] = &street.0;
@@ -41,7 +42,8 @@ impl Street {
         }
         ip(&format!("link add eth0 netns {phones} type veth peer name eth0 netns {boxes}"));
         for (name, addresses) in [(phones, &["10.77.0.2", "192.0.2.2"][..]), (boxes, &BOXES)] {
-            // IPv6 would bring an address a second or two later, and a browser drops what it is loading when its network changes.
+            // Disable IPv6 address generation. The address would appear a second or two later, and
+            // browsers abort their requests when the network changes.
             ip(&format!("-n {name} link set eth0 addrgenmode none"));
             for address in addresses {
                 ip(&format!("-n {name} address add {address}/24 dev eth0"));
@@ -54,7 +56,8 @@ impl Street {
         street.on(0, || play(&street));
     }
 
-    /// What is started on a thread stays in that thread's namespace.
+    /// Runs `work` on a new thread in namespace `side`. Processes and threads that it starts stay
+    /// in that namespace.
     fn on<T: Send>(&self, side: usize, work: impl FnOnce() -> T + Send) -> T {
         let namespace = File::open(format!("/run/netns/{}", self.0[side])).unwrap();
         let there = || {
@@ -104,7 +107,7 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
             judge.look(phone, name);
         };
 
-        // Meena hears of the box from her bank.
+        // Meena's wallet learns of the hub from her bank.
         let accounts: Value = bank.client().get("/v1/accounts").unwrap();
         let hers = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Meena");
         let village = ["village", hers.unwrap()["account"].as_str().unwrap(), "--box", &home.name];
@@ -114,7 +117,8 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         seen(&meena, "There is a box in the village", "box-offered");
         roads.iter().for_each(Road::close);
 
-        // Ravi's camera opens the link on its paper. He says no to his browser at first.
+        // Ravi opens the link on the hub's printed sign, and at first denies the browser's local
+        // network permission.
         let (file, origin) = (bank.dir().join("box.html"), format!("http://{}", roads[0].to));
         let paper = ["--paper", file.to_str().unwrap(), "--wifi", "<गाँव>", "--bank", &origin];
         street.at_box(|| home.ask(&paper));
@@ -132,7 +136,8 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         ravi.sees("until your bank has answered: 10.").unwrap();
         ravi.press("Back").unwrap();
 
-        // Asha hears of it from his code, and what she has paid goes through it at once.
+        // Asha's wallet learns of the hub from Ravi's QR code. Her payment is delivered as soon as
+        // she connects to it.
         super::mostly_pays(&asha);
         let code = bank.dir().join("code.png");
         ask(&ravi, "70", "lunch", &code);
@@ -155,7 +160,8 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         ravi.sees("You can go").unwrap();
         ravi.press("Done").unwrap();
 
-        // Meena takes both to the bank. The box loses power before that, and again while she is away.
+        // Meena carries both payments to the bank. The hub loses power before she collects them,
+        // and again while she is away.
         home.cut_power().unwrap();
         meena.sees("The box is not in reach").unwrap();
         street.at_box(|| home.power_on());
@@ -179,12 +185,12 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         }
         assert_eq!(street.at_box(|| home.ask(&[]))["entries"], 0);
 
-        // Ravi moves his stall to a second box, which is linked with the first.
+        // Ravi moves to a second hub, which is linked to the first.
         let other = street.at_box(|| VillageBox::start(&bank, BOXES[1], &["--peers", listen]));
         at_the_box(&ravi);
         ravi.press("Stop using the box").unwrap();
         ravi.sees("a paper with two codes").unwrap();
-        // The paper of a box that was replaced is of no use.
+        // The link of a replaced hub is rejected, because the key at that address differs.
         for (name, said) in [
             (home.name.replace(BOXES[0], BOXES[1]), "Another box answers here"),
             (other.name.clone(), "The box is in reach"),
@@ -223,7 +229,8 @@ fn sixty_four_phones_pay_each_other_at_one_box() {
         bank.close().unwrap();
         assert_eq!(page.run("return trade()").unwrap(), json!(vec![2; 64]));
         let said = street.at_box(|| home.ask(&[]));
-        // Some have asked for their next limit besides.
+        // There may be more than 64 log entries, because some phones also requested their next
+        // offline limit.
         assert!(said["phones"] == 64 && said["entries"].as_u64() >= Some(64), "{said}");
     });
 }

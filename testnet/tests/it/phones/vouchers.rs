@@ -1,4 +1,5 @@
-//! Vouchers in shops without a network, and in a customer's wallet.
+//! Browser tests of vouchers: redeeming them in offline shops, and creating them in the wallet and
+//! the back office.
 
 mod till;
 
@@ -34,7 +35,7 @@ fn scan(shop: &Window<'_>, button: &str, code: &str, said: &str) {
         "a scanner",
     )
     .unwrap();
-    // As a scanner does that types it, and then Enter.
+    // Type the code and then Enter, as a keyboard-emulating barcode scanner does.
     let typed = format!(
         "const area = document.querySelector('textarea'); \
          for (const end of ['', '\\n']) {{ area.value = {} + end; area.dispatchEvent(new Event('input', {{ bubbles: true }})) }}",
@@ -97,7 +98,7 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
         let code = |at: usize| printed["vouchers"][at]["code"].as_str().unwrap();
         roads.iter().for_each(Road::close);
 
-        // Somebody makes it ten times as much.
+        // A voucher forged for ten times the amount is rejected.
         let network = bank.client().get::<Value>("/v1/status").unwrap()["network"]
             .as_str()
             .unwrap()
@@ -120,7 +121,7 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
         );
         ravi.press("Back").unwrap();
 
-        // The first one goes to Ravi and to Asha, the last one to nobody.
+        // Both Ravi and Asha accept the first voucher. The last one stays unused.
         let mut took = Vec::new();
         for (shop, theirs) in shops.iter().zip([
             Vec::from_iter(0..17),
@@ -157,7 +158,8 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
         roads[0].reopen();
         are_paid(ravi, 17);
 
-        // Asha never has a network. Meena finds hers at the box, and brings the answers back.
+        // Asha stays offline. Meena collects Asha's claims from the village hub, and brings back
+        // the bank's outcomes.
         for (at, shop) in [(1, asha), (2, meena)] {
             shop.answers("local-network", true).unwrap();
             shop.go(&format!("http://{}/?box={}", roads[at].to, home.name)).unwrap();

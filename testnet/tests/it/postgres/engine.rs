@@ -1,5 +1,6 @@
-//! The gateway's journal in PostgreSQL: the suite that every engine passes, and what only a database brings
-//! along: one that is killed, and connections that break between any two messages.
+//! Tests the gateway's PostgreSQL journal store: the conformance suite for all storage engines,
+//! plus database-specific faults such as a killed server and connections that break between any two
+//! messages.
 
 use super::block_on;
 use super::proxy::Proxy;
@@ -37,16 +38,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// How often the server is killed; `HUNDI_POSTGRES_KILLS` names more for a long run.
+/// Number of times the database server is killed. Set `HUNDI_POSTGRES_KILLS` for a longer run.
 const KILLS: usize = 4;
-/// Payments that are refunded twice at the same moment; `HUNDI_REFUND_PAIRS` names more for a long run.
+/// Number of payments that get two concurrent refunds. Set `HUNDI_REFUND_PAIRS` for a longer run.
 const REFUND_PAIRS: usize = 100;
-/// Bytes of a message, at most: CockroachDB refuses one of 16 MiB.
+/// Maximum size of a message to the database, in bytes. CockroachDB refuses messages of 16 MiB.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
-/// Pairs of refunds that one database sees.
+/// Maximum number of refund pairs per database; longer runs start a new one.
 const REFUND_PAIRS_AT_ONCE: usize = 5_000;
 
-/// The database of a server whose socket is in a directory.
+/// Returns the connection URL of the server whose Unix socket is in `dir`.
 pub(super) fn url(dir: &Path) -> String {
     format!("postgres://hundi@{}/postgres", dir.to_str().unwrap().replace('/', "%2F"))
 }
@@ -55,12 +56,13 @@ pub(super) fn address(dir: &Path) -> Address {
     Address::parse(&url(dir)).unwrap()
 }
 
-/// Of a gateway that waits as long as a test does.
+/// Returns store options with the tests' long timeout.
 pub(super) fn options() -> Options {
     Options { timeout: PATIENCE, ..Options::default() }
 }
 
-/// Does something as a gateway that waits for so many seconds only; again where the machine was too slow for it.
+/// Runs `work` with a store timeout of `seconds`, retrying transient errors in case the machine was
+/// too slow.
 pub(super) fn hasty<T>(
     seconds: u64,
     mut work: impl FnMut(Options) -> Result<T, StoreError>,
@@ -74,7 +76,7 @@ pub(super) fn hasty<T>(
     }
 }
 
-/// A server with tables in it.
+/// Starts a database server and applies all migrations.
 pub(super) fn server() -> (Server, Address) {
     let server = Server::start(None).unwrap();
     let address = address(server.dir());
@@ -99,7 +101,7 @@ fn it_keeps_what_it_acknowledged() {
 #[ignore = "postgres: needs postgres, mount"]
 fn a_disk_without_room_is_noticed_although_nobody_writes() {
     let own = tempfile::tempdir().unwrap();
-    // The server is another user's.
+    // The database server runs as another user, who needs access to this directory.
     std::fs::set_permissions(own.path(), Permissions::from_mode(0o755)).unwrap();
     let disk = Disk::make(own.path(), 256 << 20).unwrap();
     let server = Server::start(Some(disk.root())).unwrap();
@@ -198,7 +200,8 @@ fn a_connection_may_break_between_any_two_messages() {
             break;
         }
     }
-    // A unit of work has many: begun, told, written and ended.
+    // One database transaction takes many messages (begin, reads, writes, commit), so many cut
+    // points must have been tried.
     assert!(paid > 40, "{paid}");
     let events = open(&direct).events().unwrap();
     let payments = events.iter().filter(|event| matches!(event.change, Change::Paid { .. }));
@@ -244,7 +247,7 @@ fn what_contradicts_the_rows_is_told_though_it_was_written_ahead_and_others_went
     let paid = desk.journal.events().unwrap().into_iter().rev();
     let paid = paid.take(9).find(|event| matches!(event.change, Change::Paid { .. })).unwrap();
 
-    // The same payment again, as only a defect would have it.
+    // Record the same payment a second time, which only a bug could do.
     let again = Event { number: known + 1, ..paid };
     assert_eq!(desk.journal.begin(known).unwrap(), []);
     desk.journal.write_ahead(std::slice::from_ref(&again));
@@ -262,7 +265,7 @@ fn who_vanished_keeps_nobody_waiting_for_long() {
         let gone = Postgres::open(&address, options, network().id())?;
         gone.begin(0).map(|_| gone)
     });
-    // It is still connected, and never comes back.
+    // The first gateway stays connected but never finishes its transaction.
     let _gone = begun.unwrap();
     let other = Postgres::open(&address, options(), network().id()).unwrap();
     assert_eq!(other.begin(0).unwrap(), []);
@@ -301,7 +304,7 @@ fn a_limit_that_cannot_be_read_is_left_alone() {
     assert!(matches!(refused, StoreError::Standing { author, .. } if author == device));
 }
 
-/// A bank that lost its books: its directory, and the tables that wait for them.
+/// Fixture for rebuilds: a bank directory without a journal, and an empty, migrated database.
 struct Lost {
     server: Server,
     home: Home,
@@ -332,7 +335,8 @@ impl Lost {
         Self { server, home, accounts, _dir: dir }
     }
 
-    /// Settings by which the journal is in the directory, and those by which it is in the database.
+    /// Returns two sets of settings: with the journal in the directory, and with it in the
+    /// database.
     fn places(&self) -> [Settings; 2] {
         ["directory", &url(self.server.dir())].map(|store| {
             let given = [("profile", "demo"), ("store", store)].map(|(key, text)| RawSetting {
@@ -351,14 +355,14 @@ fn books_are_rebuilt_in_the_database_as_in_a_directory() {
     let lost = Lost::new();
     let (home, accounts, [here, there]) = (&lost.home, &lost.accounts, lost.places());
     let rebuilt = from_records(home, &here, Vec::new(), accounts, Run::Real).unwrap();
-    // Nobody begins empty books beside the bank's.
+    // A gateway refuses to start on an empty database while the directory holds a journal.
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let begun = runtime.block_on(app::build(there.clone().config(home.clone())));
     assert!(matches!(begun, Err(BuildError::Beside(_))), "{begun:?}");
     assert_eq!(unmigrated_journal(home, &there).unwrap(), Some(home.dir().join("journal")));
     let copied = from_journal(home, &there, home.dir(), Run::Dry).unwrap();
     assert_eq!((copied.events, copied.head), (rebuilt.events, rebuilt.head));
-    // What devices may promise stands beside the journal.
+    // Offline limits are stored outside the journal's events, and must be copied too.
     let (id, device) = (home.network().unwrap().id(), PublicKey([7; 32]));
     let limits = |journal: &dyn JournalStore| journal.standings(None).unwrap();
     let kept: Box<dyn JournalStore> =
@@ -391,7 +395,7 @@ fn books_that_a_gateway_works_on_are_not_rebuilt() {
     std::thread::scope(|scope| {
         let rebuilt =
             scope.spawn(|| from_records(home, &there, Vec::new(), &lost.accounts, Run::Real));
-        // It has read the books, and waits for the gateway's unit of work to end.
+        // The rebuild has read the journal, and is blocked on the gateway's open transaction.
         until("it waits", || rebuilt.is_finished() || somebody_waits(&lost.server));
         gateway.append(&Unit { events: events.clone(), ..Unit::default() }).unwrap();
         let rebuilt = rebuilt.join().unwrap();
@@ -400,7 +404,7 @@ fn books_that_a_gateway_works_on_are_not_rebuilt() {
     assert_eq!(gateway.events().unwrap(), events);
 }
 
-/// Whether a connection waits for what another one holds.
+/// Returns whether any database connection is waiting for a lock.
 fn somebody_waits(server: &Server) -> bool {
     block_on(async {
         let waiting = "SELECT FROM pg_locks WHERE NOT granted";

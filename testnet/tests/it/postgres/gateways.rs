@@ -1,6 +1,6 @@
-//! The real program: two gateways of one bank, each a process with a directory of its own, over one
-//! database. Whatever of it is killed comes back by itself, and what one gateway signs the neighbours of
-//! the other hear.
+//! Tests two gateway processes of one bank, each with its own directory, that share a database. The
+//! bank must recover from a kill of the database or of a gateway, and records that one gateway
+//! signs must reach the other's peers.
 
 use super::block_on;
 use super::engine::url;
@@ -29,18 +29,18 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 
 const NAMES: [&str; 2] = ["a", "b"];
-/// What a gateway has of the bank; the rest of its directory is its own.
+/// Files that are identical in both gateways' directories. Everything else is per gateway.
 const SHARED: [&str; 4] = ["genesis", "certificates", "keys/bank", "gateway.toml"];
-/// A database that is gone is noticed soon, though nobody asks for anything.
+/// Settings with a short timeout and tick, so that an idle gateway soon notices a lost database.
 const SETTINGS: &[u8] = b"store_timeout_s = 20\ntick_s = 1\n";
 const FUND_MINOR: u64 = 1_000_000;
 const EACH_MINOR: u64 = 5;
-/// Payments that are handed in together.
+/// Number of payments submitted in one request.
 const BATCH: usize = 4;
-/// Payments of one request that hands in many again.
+/// Number of payments per request when all of them are resubmitted.
 const AGAIN: usize = 500;
 
-/// A bank with two directories, and an empty database with its tables.
+/// A bank with two gateway directories and an empty, migrated database.
 struct Bank {
     server: Server,
     binaries: Binaries,
@@ -73,7 +73,8 @@ impl Bank {
         self.dir.path().join(name)
     }
 
-    /// Has a gateway start over the database whose socket is in `store`.
+    /// Spawns a gateway on the database whose socket is in `store`, without waiting for it to be
+    /// ready.
     fn begin(&self, name: &str, store: &Path, reach: &str) -> Starting {
         let args = [&daemon(reach)[..], &["--store".to_owned(), url(store)]].concat();
         let log = self.dir(&format!("{name}.log"));
@@ -85,12 +86,13 @@ impl Bank {
     }
 }
 
-/// How any of our programs runs here: it is in contact with whom `reach` names.
+/// Returns the flags for a loopback-only daemon that may connect to the peers in `reach`.
 fn daemon(reach: &str) -> Vec<String> {
     ["--listen", "127.0.0.1:0", "--no-mdns", "--reach", reach].map(str::to_owned).into()
 }
 
-/// A phone with money and a grant. Returns the account as well.
+/// Creates a funded account and a phone with a spending grant. Returns the phone and the account
+/// ID.
 fn enrol(client: &Client, seed: u8) -> (Person, String) {
     let status: Value = client.get("/v1/status").unwrap();
     let key = |name: &str| status[name].as_str().unwrap().to_owned();
@@ -110,7 +112,7 @@ fn enrol(client: &Client, seed: u8) -> (Person, String) {
     (phone, account)
 }
 
-/// What `/ready` says, as an HTTP status.
+/// Returns the HTTP status of the gateway's `/ready` endpoint.
 fn readiness(gateway: &Process) -> u16 {
     match gateway.client().get::<Value>("/ready") {
         Ok(_) => 200,
@@ -119,8 +121,8 @@ fn readiness(gateway: &Process) -> u16 {
     }
 }
 
-/// Hands payments in at the gateway in `dir`. Returns what it said of each, and none when it had no
-/// answer: then it has to be asked again.
+/// Submits payments to the gateway in `dir`, and returns its result for each. Returns `None` if the
+/// gateway is unavailable, in which case the caller should retry.
 fn hand_in(dir: &Path, payments: &[Made]) -> Option<Vec<Value>> {
     let client = Client::find(&Home::open(dir).unwrap()).ok()?;
     let body = container::encode(payments.iter().map(|it| it.item.as_slice())).unwrap();
@@ -131,8 +133,8 @@ fn hand_in(dir: &Path, payments: &[Made]) -> Option<Vec<Value>> {
     }
 }
 
-/// Pays through the gateway in `dir` until the other end of `goes_on` is gone. Returns the payments, all of
-/// which were answered, and counts their batches in `answered`.
+/// Submits batches of payments to the gateway in `dir` until the sender of `goes_on` is dropped.
+/// Counts the settled batches in `answered`, and returns all the payments.
 fn pay(
     dir: &Path,
     payer: &mut Person,
@@ -168,7 +170,7 @@ fn two_gateways_outlive_their_database_and_each_other() {
     let (payee, account) = enrol(gateways[0].client(), 9);
     let (payee, answered) = (Payee::from(&payee), [AtomicUsize::new(0), AtomicUsize::new(0)]);
     let made: Vec<Made> = std::thread::scope(|scope| {
-        // When this thread panics, the others hear of it.
+        // If this thread panics, the senders are dropped and the paying threads stop.
         let (mut paying, mut going_on) = (Vec::new(), Vec::new());
         for (at, gateway) in gateways.iter().enumerate() {
             let (mut payer, _) = enrol(gateway.client(), at as u8);
@@ -178,7 +180,7 @@ fn two_gateways_outlive_their_database_and_each_other() {
             paying.push(scope.spawn(pay));
             going_on.push(until);
         }
-        // The first batch may have been on its way already.
+        // Wait for two batches, because the first may already have been in flight.
         let settles = |at: usize| {
             let before = answered[at].load(Ordering::SeqCst);
             until("payments settle", || answered[at].load(Ordering::SeqCst) >= before + 2);
@@ -221,13 +223,14 @@ fn two_gateways_outlive_their_database_and_each_other() {
     for gateway in &mut gateways {
         gateway.stop().unwrap();
     }
-    // It fails when something is found.
+    // The audit command exits with an error if it has any findings.
     let args = ["audit", "--store", &url(bank.server.dir())];
     let audit: Audit = run_json(&bank.binaries.gateway, &dirs[1], &args).unwrap();
     assert_eq!((audit.findings, audit.settled), (Vec::new(), made.len() as u64));
 }
 
-/// What a phone has recalled reaches one gateway, and its order both, with and without the entry.
+/// A phone returns reserved money to its account through one gateway. The online payment that
+/// spends it is sent to both gateways, with and without that recall entry, and must be paid once.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn two_gateways_one_order() {
@@ -270,7 +273,7 @@ fn two_gateways_one_order() {
     let held = [from, to].map(|it| staff.get::<Account>(&format!("/v1/accounts/{it}")).unwrap());
     assert_eq!(held.each_ref().map(|it| it.balance_minor), [0, 3_000]);
 
-    // What is switched at one holds at the other.
+    // A feature switch set at one gateway also applies at the other.
     let (fund, cash) =
         (format!("/v1/accounts/{}/fund", held[0].account), json!({ "amount_minor": 1 }));
     let is_taken = || gateways[1].client().post::<Value>(&fund, &cash).is_ok();
@@ -282,7 +285,7 @@ fn two_gateways_one_order() {
     staff.post::<Value>("/v1/switches/on", &json!({ "way": "cash_in" })).unwrap();
     until("it takes cash again", is_taken);
 
-    // Both tell the same, whichever has numbered it.
+    // Both gateways return the same ID for an idempotent request, and the same event feed.
     let token = login["token"].as_str().unwrap();
     let ask = |at: usize| {
         post(at, "/v1/requests", token, &json!({ "from": held[1].account, "amount_minor": 1 }))
@@ -312,7 +315,8 @@ fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
     enrol(b.client(), 2);
     let feed: Value = b.client().get("/v1/events").unwrap();
     let mut got: Vec<Value> = vec![serde_json::from_slice(&first).unwrap()];
-    // What comes twice is known by its cursor, as all of it is the same.
+    // Delivery is at least once. A duplicate is identical to the original, including its cursor, so
+    // skip it.
     while got.len() < feed["events"].as_array().unwrap().len() {
         let event = serde_json::from_slice(&receiver.next().take()).unwrap();
         got.extend(Some(event).filter(|it| !got.contains(it)));
@@ -320,7 +324,8 @@ fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
     assert_eq!(json!(got), feed["events"]);
 }
 
-/// Whoever looks whether a device is to get a grant, at whichever gateway, finds the books as they are.
+/// Each gateway reads the current journal before it issues a device's grants, so concurrent
+/// requests issue them once.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn a_limit_is_granted_once_though_two_gateways_look() {
@@ -398,7 +403,8 @@ fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
     freeze(&lost[1]);
     hears("what is signed while it runs", &lost[1]);
 
-    // A carrier learns a payer's grants from the payer, not from a gateway.
+    // A relaying device gets a payer's grants from the payer, not from a gateway, so import them
+    // here.
     let records = a.client().read("/v1/records").unwrap();
     let _imported: Value = device.client().write("/v1/import", &records).unwrap();
     proxy.shut();
@@ -436,7 +442,8 @@ fn losing_a_commit_that_was_visible_but_never_replicated_does_not_stop_the_bank(
     let [a, b] = NAMES.map(|name| bank.start(name));
     let opened = a.client().post("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
     let Account { account, .. } = opened.unwrap();
-    // From here on, every commit waits for a standby, which the copy stands for.
+    // From here on, every commit waits for a standby that never connects. A copy of the data
+    // directory simulates that standby.
     require_standby(&bank.server, "absent");
     copy_while_down(&mut bank.server, &data, &standby);
     fs::write(standby.join("postgresql.auto.conf"), "").unwrap();
@@ -453,7 +460,7 @@ fn losing_a_commit_that_was_visible_but_never_replicated_does_not_stop_the_bank(
         run(&bank.server, CANCEL);
         head(&bank.server) > before
     });
-    // A cancelled wait makes a gateway reload, and so read the commit again.
+    // Cancelling the replication wait makes a gateway reload, and so read the commit again.
     until("both gateways have read it", || count(&bank.server, BARRIERS) >= 2);
     run(&bank.server, CANCEL);
     until("both wait again", || count(&bank.server, BARRIERS) >= 2);
@@ -480,7 +487,8 @@ fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
     enrol(b.client(), 13);
     b.stop().unwrap();
 
-    // As a lagging standby has it. One gateway runs through that.
+    // Roll the database back, as a failover to a lagging standby would. Gateway A keeps running
+    // meanwhile.
     copy_while_down(&mut bank.server, &old, &data);
     until("the bank stops", || status(&a)["stopped"] == true);
     a.stop().unwrap();
@@ -496,7 +504,8 @@ fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
     a.client().post::<Value>("/v1/resume", &json!({ "lost": newer["number"] })).unwrap();
     a.stop().unwrap();
 
-    // The other one has missed the decision, and does not report that loss again. Its node still holds a grant of the lost books.
+    // Gateway B was down when the operator accepted the loss, and must not report it again. Its
+    // node still holds a grant from the lost events.
     let reports_loss = |gateway: &Process| {
         status(gateway)["newer"].to_string().contains("the database has lost events")
     };
@@ -504,7 +513,7 @@ fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
     assert_eq!((reports_loss(&b), &status(&b)["asynchronous_standbys"]), (false, &json!(false)));
     b.stop().unwrap();
 
-    // No gateway runs through this loss.
+    // A loss that happens while no gateway is running is detected at the next start.
     copy_while_down(&mut bank.server, &old, &data);
     assert!(reports_loss(&bank.start("a")));
 }

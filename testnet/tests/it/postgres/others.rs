@@ -1,4 +1,5 @@
-//! What databases do that speak as PostgreSQL does and are another one, as far as PostgreSQL can play it.
+//! Tests behaviour of PostgreSQL-compatible databases, such as CockroachDB and YugabyteDB, as far
+//! as PostgreSQL can simulate it.
 
 use super::block_on;
 use super::engine::{address, hasty, options, server};
@@ -10,7 +11,7 @@ use hundi_testnet::town::postgres::Server;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Has rows of events refused so many times, with a state.
+/// SQL for a trigger function that rejects a given number of inserts with a given SQLSTATE.
 const REFUSE: &str = "
     CREATE SEQUENCE tried;
     CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -20,7 +21,7 @@ const REFUSE: &str = "
         RETURN NULL;
     END $$";
 
-/// Has an index take its time.
+/// SQL that delays the creation of one index by four seconds.
 const SLOW_INDEX: &str = "
     CREATE FUNCTION wait() RETURNS event_trigger LANGUAGE plpgsql AS
         $$ BEGIN PERFORM pg_sleep(4) WHERE current_query() LIKE '%record_number%'; END $$;
@@ -31,13 +32,13 @@ pub(super) fn run(server: &Server, sql: &str) {
     block_on(async { server.connect().await.unwrap().batch_execute(sql).await.unwrap() });
 }
 
-/// Has a gateway decide something.
+/// Commits the bank's initial events through a test gateway.
 pub(super) fn decide(address: &Address) {
     let journal = Postgres::open(address, options(), network().id()).unwrap();
     TestGateway::load(Arc::new(journal)).unwrap().try_decide([1; 32], &founding()).unwrap();
 }
 
-/// YugabyteDB has one state for whatever it does not name, and most of that passes.
+/// YugabyteDB reports every unclassified error as SQLSTATE `XX000`, and most of them are transient.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn an_internal_error_passes_and_damage_does_not() {
@@ -61,7 +62,8 @@ fn an_internal_error_passes_and_damage_does_not() {
     decide(options(), 3, "XX000").unwrap();
 }
 
-/// CockroachDB commits with every change of a table: what is interrupted is there in part.
+/// CockroachDB commits after every schema change, so an interrupted migration is left partly
+/// applied.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn a_migration_that_was_interrupted_is_completed() {
@@ -89,7 +91,7 @@ fn a_migration_may_take_longer_than_a_unit_of_work() {
     assert_eq!(done.unwrap(), [1, 2, 3, 4, 5, 6]);
 }
 
-/// A server that follows another one has what that one had a moment ago.
+/// A read replica may lag behind, so the gateway must choose the writable server by default.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn of_several_servers_the_one_that_takes_writes_is_asked() {
@@ -108,7 +110,7 @@ fn of_several_servers_the_one_that_takes_writes_is_asked() {
     assert!(events("") > 0);
 }
 
-/// It takes the call, and says nothing.
+/// The first host accepts the connection but never responds.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn a_server_that_hangs_keeps_nobody_from_the_next() {

@@ -121,7 +121,7 @@ fn get(gateway: &Process, path: &str) -> Value {
     gateway.client().get(path).unwrap()
 }
 
-/// Opens an account with 5,000, and a phone with a limit of 2,000.
+/// Opens an account with 5,000 minor units, and enrols a phone with an offline limit of 2,000.
 fn open(gateway: &Process, seed: u8) -> (Person, String) {
     let status = get(gateway, "/v1/status");
     let text = |value: &Value| value.as_str().unwrap().to_owned();
@@ -151,7 +151,8 @@ fn lost_database_host_is_restored_exactly_or_the_bank_stays_stopped() {
     let (mut asha, _) = open(&a, 11);
     drill.pgbackrest(&["--type=full", "backup"]);
 
-    // After the backup: a new customer, an offline payment, a withdrawal and two decisions.
+    // Changes after the backup: a new customer, an offline payment, a withdrawal, a freeze and a
+    // risk rule.
     let (till, shop) = open(&b, 12);
     let payment = hundi_node::container::encode([&asha.pay(&till, 800).item[..]]).unwrap();
     let _settled: Value = b.client().write("/v1/entries", &payment).unwrap();
@@ -168,7 +169,7 @@ fn lost_database_host_is_restored_exactly_or_the_bank_stays_stopped() {
     };
     let before = answers(&a);
     drop((a, b));
-    // This archives the log, as `archive_timeout` would.
+    // `pgbackrest check` archives the current WAL segment, as `archive_timeout` would.
     drill.pgbackrest(&["check"]);
     drill.lose_host();
     drill.recover_database();
@@ -177,7 +178,7 @@ fn lost_database_host_is_restored_exactly_or_the_bank_stays_stopped() {
     let _repeated: Value = a.client().write("/v1/entries", &payment).unwrap();
     assert_eq!([&a, &b].map(answers), [before.clone(), before]);
 
-    // Archiving fails, and then the host is lost with a deposit.
+    // Break WAL archiving, make a deposit, and then lose the host before the deposit is archived.
     drill.pgbackrest(&["check"]);
     let [repo, away] = ["repo", "away"].map(|name| drill.backups.path().join(name));
     fs::rename(&repo, &away).unwrap();

@@ -1,5 +1,5 @@
-//! Stands between a gateway and its database, and breaks a connection between two messages of PostgreSQL's
-//! protocol, whichever way they go.
+//! A proxy between a gateway and its database that can break a connection between any two
+//! PostgreSQL protocol messages, in either direction.
 
 use std::io::{Read, Write};
 use std::net::Shutdown;
@@ -10,20 +10,20 @@ use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 use tempfile::TempDir;
 
 const SOCKET: &str = ".s.PGSQL.5432";
-/// So few messages are left while nothing passes.
+/// Sentinel for the remaining message count: at or below this value, all traffic is blocked.
 const NONE: i64 = i64::MIN / 2;
 
-/// It serves until the test ends.
+/// A fault-injecting Unix socket proxy, which runs until the test process exits.
 pub(super) struct Proxy {
     dir: TempDir,
-    /// Messages that still pass; below zero when something was cut.
+    /// Number of messages to forward before the next cut. Negative once a connection has been cut.
     left: Arc<AtomicI64>,
-    /// Bytes of the largest message that came from a client.
+    /// Size of the largest client message so far, in bytes.
     largest: Arc<AtomicUsize>,
 }
 
 impl Proxy {
-    /// To the server whose socket is in `server`.
+    /// Starts a proxy to the database server whose socket is in the directory `server`.
     pub(super) fn start(server: &Path) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let listener = UnixListener::bind(dir.path().join(SOCKET)).unwrap();
@@ -38,27 +38,28 @@ impl Proxy {
         Self { dir, left, largest }
     }
 
-    /// Where its socket is.
+    /// Returns the directory that contains the proxy's socket.
     pub(super) fn dir(&self) -> &Path {
         self.dir.path()
     }
 
-    /// Lets so many messages pass, on all connections together; then breaks the one with the next.
+    /// Forwards `messages` more messages, counted over all connections, then breaks the connection
+    /// that carries the next one.
     pub(super) fn cut_after(&self, messages: i64) {
         self.left.store(messages, Ordering::SeqCst);
     }
 
-    /// Lets nothing pass, on no connection, until [`Proxy::cut_after`] says otherwise.
+    /// Blocks all traffic until the next call to [`Proxy::cut_after`].
     pub(super) fn shut(&self) {
         self.left.store(NONE, Ordering::SeqCst);
     }
 
-    /// Bytes of the largest message that a client has sent.
+    /// Returns the size of the largest client message so far, in bytes.
     pub(super) fn largest(&self) -> usize {
         self.largest.load(Ordering::SeqCst)
     }
 
-    /// Whether it has.
+    /// Returns whether a connection has been cut since the last call to [`Proxy::cut_after`].
     pub(super) fn has_cut(&self) -> bool {
         self.left.load(Ordering::SeqCst) < 0
     }
@@ -68,21 +69,22 @@ fn serve(client: UnixStream, server: &PathBuf, left: &Arc<AtomicI64>, largest: &
     if left.load(Ordering::SeqCst) <= NONE {
         return;
     }
-    // A server that was killed is not there for a moment: neither is this one.
+    // If the database server is down, for example after a kill, drop the client's connection too.
     let Ok(server) = UnixStream::connect(server) else { return };
     let sent = Some(Arc::clone(largest));
     let ways = [(client.try_clone(), server.try_clone(), sent), (Ok(server), Ok(client), None)];
     for (from, to, largest) in ways {
         let (from, to, left) = (from.unwrap(), to.unwrap(), Arc::clone(left));
         std::thread::spawn(move || {
-            // Whoever ends, ends both.
+            // When either direction ends, close both sockets.
             drop(forward(&from, &to, largest.as_deref(), &left));
             drop((from.shutdown(Shutdown::Both), to.shutdown(Shutdown::Both)));
         });
     }
 }
 
-/// Passes messages on, each whole. The first of a client, of which alone `largest` is kept, has no type.
+/// Forwards whole protocol messages in one direction. `largest` is set only for the client's
+/// direction, whose first message has no type byte.
 fn forward(
     mut from: &UnixStream,
     mut to: &UnixStream,
@@ -99,7 +101,7 @@ fn forward(
         if let Some(largest) = largest {
             largest.fetch_max(message.len(), Ordering::SeqCst);
         }
-        // Once for each cut: whoever connects again is served.
+        // Only the message that finds the count at zero is cut, so reconnections work again.
         let left = left.fetch_sub(1, Ordering::SeqCst);
         if left == 0 || left <= NONE {
             return Ok(());

@@ -1,4 +1,5 @@
-//! The journal that a release has kept in PostgreSQL: today's gateway opens it, and the bank is the one that it was.
+//! Tests that the current gateway opens PostgreSQL journals from earlier releases with the bank's
+//! state unchanged.
 
 use super::block_on;
 use super::engine::url;

@@ -1,5 +1,6 @@
-//! Synchronous replication: PostgreSQL shows a commit whose wait for the standby was cut short, but
-//! no gateway may acknowledge it. The standby here is a name that never connects.
+//! Tests synchronous replication. PostgreSQL makes a commit visible even if its wait for the
+//! standby was interrupted, but no gateway may acknowledge such a commit. The configured standby
+//! never connects.
 
 use super::block_on;
 use super::engine::{options, server};
@@ -23,7 +24,7 @@ pub(super) fn count(server: &Server, sql: &str) -> i64 {
     block_on(async { server.connect().await.unwrap().query_one(sql, &[]).await.unwrap().get(0) })
 }
 
-/// Sets the standby that commits wait for, from the next start or reload.
+/// Sets the synchronous standby's name. Takes effect at the next restart or configuration reload.
 pub(super) fn require_standby(server: &Server, name: &str) {
     run(server, &format!("ALTER SYSTEM SET synchronous_standby_names = '{name}'"));
 }

@@ -1,4 +1,5 @@
-//! A database over a network: its server proves its name, and the password is worth nothing on another connection.
+//! Tests a TLS connection to the database: the server's host name is verified, and SCRAM channel
+//! binding ties the password exchange to that connection.
 
 use super::engine::{options, server};
 use super::others::{decide, run};
@@ -8,7 +9,7 @@ use hundi_gateway::storage::journal::postgres::{Address, Postgres};
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 
-/// For the name db.example, until 2126; with the key of this test.
+/// Self-signed test certificate for `db.example`, valid until 2126. `KEY` is its private key.
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----
 MIIBljCCATugAwIBAgIUCkTS0lghLUJ9XbtVubb0QmMkQzEwCgYIKoZIzj0EAwIw
 FTETMBEGA1UEAwwKZGIuZXhhbXBsZTAgFw0yNjEyMjEyMTMzMTJaGA8yMTI2MTEy
@@ -39,7 +40,7 @@ fn a_password_is_bound_to_the_connection() {
         std::fs::set_permissions(&path, Permissions::from_mode(0o600)).unwrap();
         chown(&path, Some(owner.uid()), Some(owner.gid())).unwrap();
     }
-    // This test's own among the addresses that nothing outside this machine reaches.
+    // Derive a loopback address from the process ID, so that no other test process uses it.
     let [_, high, middle, low] = std::process::id().to_be_bytes();
     let place = format!("127.{high}.{middle}.{low}");
     let rule = format!("hostssl all all {place}/8 scram-sha-256\n");

@@ -1,4 +1,5 @@
-//! Releases side by side on one database: journal formats, and migrations and copies of the register.
+//! Tests different releases sharing one database: journal format versions, and migrations and
+//! copies of the customer database.
 
 use super::block_on;
 use super::engine::{options, server};
@@ -10,7 +11,8 @@ use hundi_gateway::storage::journal::postgres::{Address, Postgres};
 use hundi_gateway::storage::journal::{JournalStore, StoreError, Unit};
 use hundi_journal::event::{Change, Event};
 
-/// Every release compares this with the last migration that it knows.
+/// Query for the minimum schema version that a gateway must support. Every release compares it with
+/// its latest migration.
 const SERVES: &str = "SELECT max(serves) FROM migration";
 
 fn open(address: &Address) -> Result<Postgres, StoreError> {

@@ -1,4 +1,5 @@
-//! Former public paths still compile: renamed items, and an item of each moved module.
+//! Checks that former public paths still compile: each renamed item, and one item from each moved
+//! module.
 
 #![expect(unused_imports, reason = "compiling is the test")]
 

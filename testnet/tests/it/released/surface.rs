@@ -1,4 +1,5 @@
-//! Every command, argument, flag, route and setting that a release had is there. More may come; nothing may go.
+//! Checks that every command, argument, flag, route and setting of earlier releases still exists.
+//! Additions are allowed; removals are not.
 
 use hundi_node::client::{Client, ClientError};
 use hundi_testnet::town::paths::Binaries;
@@ -9,10 +10,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Stands for an id in a route.
+/// Placeholder ID for route parameters.
 const NOBODY: &str = "00000000000000000000000000000000";
 
-/// What a program's help names, with that of all its commands.
+/// Adds the commands, arguments and flags in a program's `--help` to `named`, recursing into
+/// subcommands.
 fn commands((name, program): (&str, &Path), words: &mut Vec<String>, named: &mut BTreeSet<String>) {
     let help = Command::new(program).args(&*words).arg("--help").output().unwrap();
     let help = String::from_utf8(help.stdout).unwrap();
@@ -33,7 +35,7 @@ fn commands((name, program): (&str, &Path), words: &mut Vec<String>, named: &mut
                 words.pop();
             }
             "Arguments:" if is_row => {
-                // An argument may become optional.
+                // Strip the brackets, because a required argument may become optional.
                 let argument = first.trim_matches(['<', '>', '[', ']', '.']);
                 named.insert(format!("{name} <{argument}>"));
             }
@@ -50,7 +52,7 @@ fn commands((name, program): (&str, &Path), words: &mut Vec<String>, named: &mut
     }
 }
 
-/// What a program says to a request: its status, and why.
+/// Sends a request, and returns the HTTP status and the error detail.
 fn answer(client: &Client, method: &str, path: &str, tries: u32) -> (u16, String) {
     let answered = match method {
         "GET" => client.read(path).map(drop),
@@ -59,7 +61,8 @@ fn answer(client: &Client, method: &str, path: &str, tries: u32) -> (u16, String
     match answered {
         Err(ClientError::Refused { status, detail }) => (status, detail),
         Ok(()) | Err(ClientError::Answer(_)) => (200, String::new()),
-        // Whoever refuses a body unread closes the connection, by which the next question may be on its way.
+        // A server that rejects a request without reading its body closes the connection, which the
+        // next request may already be using, so retry.
         Err(ClientError::Unreachable { .. }) if tries > 0 => {
             answer(client, method, path, tries - 1)
         }
@@ -67,7 +70,8 @@ fn answer(client: &Client, method: &str, path: &str, tries: u32) -> (u16, String
     }
 }
 
-/// Whether a route is there: it answers otherwise than a path that cannot exist, and takes the method.
+/// Returns whether a route exists: it accepts the method, and its response differs from that of an
+/// unknown path.
 fn is_taken(client: &Client, method: &str, path: &str) -> bool {
     let id = if path.contains("clearings") { "2" } else { NOBODY };
     let (status, said) = answer(client, method, &path.replace('X', id), 9);
@@ -75,7 +79,8 @@ fn is_taken(client: &Client, method: &str, path: &str) -> bool {
     status != 405 && (status != 404 || said != nowhere.1)
 }
 
-/// The settings among these that the gateway does not know. It says so of each, all at once.
+/// Returns the settings in `names` that the gateway does not recognise. It reports all unknown
+/// settings in one run.
 fn unknown<'a>(gateway: &Path, bank: &Path, names: &[&'a str]) -> Vec<&'a str> {
     let file = bank.join("try.toml");
     let all = names.iter().chain(&["no_such_setting"]);
@@ -93,7 +98,7 @@ fn unknown<'a>(gateway: &Path, bank: &Path, names: &[&'a str]) -> Vec<&'a str> {
     names.iter().filter(is_unknown).copied().collect()
 }
 
-/// A bank and a device of its own, to be asked for routes.
+/// A running gateway and device, for probing their routes.
 pub(crate) struct Running {
     bank: PathBuf,
     pub(crate) gateway: Process,
@@ -132,7 +137,7 @@ fn every_command_flag_route_and_setting_is_there() {
     let binaries = Binaries::find().unwrap();
     let judges = Path::new(env!("CARGO_BIN_EXE_hundi-judges"));
     let mut named = BTreeSet::new();
-    // The judges answer for `hundi-testnet`.
+    // The `hundi-judges` binary provides the help for `hundi-testnet`.
     for program in [
         ("hundi", binaries.hundi.as_path()),
         ("hundi-gateway", binaries.gateway.as_path()),
@@ -156,7 +161,8 @@ fn every_command_flag_route_and_setting_is_there() {
                 is_taken(running.gateway.client(), method, path)
             }
             _ if named.contains(*line) => true,
-            // A hidden alias is not in the help. Without its value, it is still recognised.
+            // Hidden aliases are not in the help. Passing one without a value shows whether it is
+            // still recognised.
             ["hundi-gateway", command, flag] if flag.starts_with("--") => {
                 let output =
                     Command::new(&binaries.gateway).args([command, flag]).output().unwrap();

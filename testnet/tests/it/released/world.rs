@@ -1,5 +1,5 @@
-//! A bank and some of its people as a release left them: who has what and what was paid is as it was, and they do
-//! business today.
+//! Opens a bank and its devices as an earlier release stored them. Balances and payment histories
+//! must be unchanged, and new payments must settle.
 
 use crate::until;
 use hundi_testnet::town::answers::{Identity, Request};
@@ -10,13 +10,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 
-/// What of an account does not depend on the day.
+/// Account fields to compare, which do not depend on the current date.
 const OF_ACCOUNT: [&str; 4] = ["name", "currency", "balance_minor", "reserved_minor"];
 const OF_PAYMENT: [&str; 6] = ["amount_minor", "currency", "direction", "kind", "memo", "state"];
 const OF_LIMIT: [&str; 3] = ["account", "limit_minor", "asked_minor"];
 const OF_AUDIT: [&str; 4] = ["ok", "entries", "settled", "sums"];
 
-/// Unpacks an archive of a release.
+/// Extracts a release's `.tar.xz` archive into `into`.
 pub(crate) fn unpack(archive: &Path, into: &Path) {
     let unpacked = Command::new("tar").arg("-xJf").arg(archive).arg("-C").arg(into).output();
     let unpacked = unpacked.unwrap();
@@ -24,7 +24,7 @@ pub(crate) fn unpack(archive: &Path, into: &Path) {
     assert!(unpacked.status.success(), "this needs tar and xz (package xz-utils): {said}");
 }
 
-/// A copy of what a release has stored, and what that release said of it.
+/// An unpacked copy of a release's stored data, and the state that the release reported for it.
 pub(crate) struct World {
     dir: TempDir,
     expected: Value,
@@ -36,7 +36,7 @@ fn pick(of: &Value, fields: &[&str]) -> Value {
     Value::Object(picked.collect())
 }
 
-/// Objects of a list by one of their fields.
+/// Converts a JSON array into an object keyed by `field`, mapping each element with `tell`.
 fn by(field: &str, list: &Value, tell: impl Fn(&Value) -> Value) -> Value {
     let all = list.as_array().unwrap().iter();
     Value::Object(all.map(|one| (one[field].as_str().unwrap().to_owned(), tell(one))).collect())
@@ -48,7 +48,8 @@ fn sorted(list: impl Iterator<Item = Value>) -> Value {
     Value::Array(list)
 }
 
-/// Says what was there and is not, or is otherwise. More may have come.
+/// Appends to `differ` every expected value that is missing or changed in `found`. Extra fields are
+/// allowed.
 fn differences(expected: &Value, found: &Value, path: &str, differ: &mut Vec<String>) {
     match (expected, found) {
         (Value::Object(expected), Value::Object(found)) => {
@@ -75,7 +76,7 @@ impl World {
         self.dir.path().join("world/bank")
     }
 
-    /// The directories of the devices, by name.
+    /// Returns the devices' directories, sorted by name.
     fn devices(&self) -> Vec<PathBuf> {
         let all = std::fs::read_dir(self.dir.path().join("world/devices")).unwrap();
         let all = all.map(|device| device.unwrap().path()).filter(|device| device.is_dir());
@@ -91,7 +92,8 @@ impl World {
         Process::start(program, dir, &log, &args).unwrap()
     }
 
-    /// All of it is as the release said, and goes on. `bank` is what its gateway is told besides.
+    /// Asserts that the state matches what the release reported, and that a new payment settles.
+    /// `bank` holds extra gateway arguments.
     pub(crate) fn holds(&self, bank: &[&str]) {
         let mut differ = Vec::new();
         differences(&self.expected, &self.look(bank), "", &mut differ);
@@ -129,7 +131,8 @@ impl World {
         seen
     }
 
-    /// Two honest people get new grants, and one pays the other.
+    /// Issues new spending grants to two honest customers, and checks that a payment between them
+    /// settles.
     fn goes_on(&self, more: &[&str]) {
         let (gateway, bank) = (&self.binaries.gateway, self.bank());
         let hundi = &self.binaries.hundi;
@@ -148,7 +151,8 @@ impl World {
             let _taken: Value = process.client().post("/v1/reach", &reach).unwrap();
         }
         let ask = |args: &[&str]| run_json::<Value>(gateway, &bank, args).unwrap();
-        // Its directory is a copy, and it cannot know that it is the only one. Refused when it signs already.
+        // A gateway started from a copied directory must be resumed, because it cannot tell that it
+        // is the only copy. Ignore the error if it is already signing.
         drop(run_json::<Value>(gateway, &bank, &["resume"]));
         let accounts = ask(&["account", "list"])["accounts"].clone();
         for dir in &people {
@@ -165,7 +169,7 @@ impl World {
         let mut paid = Value::Null;
         until("one pays the other", || {
             let request: Request = run_json(hundi, payee, &["request", "1.00"]).unwrap();
-            // Refused until it holds its new grant.
+            // The payment fails until the payer has received its new grant.
             paid =
                 run_json(hundi, payer, &["pay", &request.uri, "--wait", "60"]).unwrap_or_default();
             matches!(paid["state"].as_str(), Some("received" | "settled"))

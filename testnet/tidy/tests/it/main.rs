@@ -1,4 +1,4 @@
-//! The rules of the house, checked on the tree as it is.
+//! Runs every repository lint on the real source tree.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
 }
 
-/// Runs one check on the real tree and shows everything it found.
+/// Runs one check on the repository, and fails with all of its findings.
 fn clean(check: impl Fn(&Tree) -> Vec<Finding>) {
     let tree = Tree::read(&root()).unwrap();
     assert!(tree.has("ledger/src/lib.rs"), "the tree was read from the wrong place");

@@ -1,4 +1,4 @@
-//! A customer API client that fails over between gateways, and the customers who use it.
+//! Test customers, and their HTTP client for the gateways' customer API.
 
 use super::gateways::{Gateways, PUBLIC_PORT};
 use super::network::{Host, Network};
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 /// Every account's opening balance, more than a drill can spend.
 pub(super) const OPENING_MINOR: u64 = 1_000_000_000;
-/// How long a paying customer waits for one gateway before trying the next.
+/// Timeout of one payment attempt, after which the customer tries the next gateway.
 pub(super) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(100);
 
@@ -46,8 +46,8 @@ impl Api {
         &self.urls[gateway]
     }
 
-    /// Sends a request once. Returns `None` if there is no response or a retryable error, and fails
-    /// if the gateway rejects the request for good.
+    /// Sends a request once. Returns `None` on no response or a retryable error, and fails if the
+    /// gateway rejects the request permanently.
     pub(super) fn attempt(
         &self,
         gateway: usize,
@@ -66,7 +66,8 @@ impl Api {
         let message = self.agent.configure_request(message).timeout_global(Some(timeout)).build();
         let Ok(mut response) = self.agent.run(message) else { return Ok(None) };
         let Ok(body) = response.body_mut().read_json::<Value>() else { return Ok(None) };
-        // A stopped bank has lost events and waits for an operator.
+        // A `stopped` bank has lost journal events and needs an operator, so a retry cannot
+        // succeed.
         let is_stopped = matches!(body["code"].as_str(), Some("stopped" | "bank-stopped"));
         match response.status().as_u16() {
             200 => Ok(Some(body)),

@@ -21,11 +21,11 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tokio_postgres::{Client, Config, NoTls, SimpleQueryMessage};
 
-/// Each poll logs in to every server, so it must not be frequent.
+/// Interval between health polls. Kept long because each poll logs in to every server.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const STANDBYS: &str = "SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'";
 
-/// The hosts that Patroni has chosen, by index.
+/// The host indices of the primary and the synchronous standby that Patroni has chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Roles {
     pub(super) primary: usize,
@@ -43,7 +43,7 @@ pub(super) struct Database<'n> {
     network: &'n Network,
     programs: Programs,
     dir: PathBuf,
-    /// The servers' user, if this process is root.
+    /// The unprivileged user that runs the servers, if this process is root.
     user: Option<User>,
     /// The password of every database role.
     password: String,
@@ -119,10 +119,10 @@ impl<'n> Database<'n> {
     pub(super) fn kill(&mut self, at: usize) -> Result<()> {
         self.kill_patroni(at);
         let postmaster = self.postmaster(at).context("PostgreSQL is not running")?;
-        // A stopped postmaster starts no process that the list would miss.
+        // Suspend the postmaster first, so that it cannot spawn a backend that the loop would miss.
         kill_process(postmaster, Signal::STOP)?;
         for backend in children(postmaster.as_raw_pid().cast_unsigned()) {
-            // It may have exited since.
+            // Ignore errors: the backend may already have exited.
             kill_process(backend, Signal::KILL).ok();
         }
         Ok(kill_process(postmaster, Signal::KILL)?)
@@ -243,7 +243,8 @@ impl<'n> Database<'n> {
         Ok(chown(file, self.user.map(|it| it.uid), self.user.map(|it| it.gid))?)
     }
 
-    /// Prepares a command that inherits neither settings nor the terminal's signals.
+    /// Builds a command with a clean environment and its own process group, which the terminal's
+    /// signals do not reach.
     fn command(&self, program: &Path, dir: &Path) -> Command {
         let mut command = Command::new(program);
         command.env_clear().env("PATH", "/usr/bin:/bin").env("HOME", dir).env("LC_ALL", "C.UTF-8");
@@ -262,7 +263,8 @@ impl<'n> Database<'n> {
         })
     }
 
-    /// Kills Patroni and any `initdb` or `pg_basebackup` under it. PostgreSQL has its own session.
+    /// Kills Patroni and any `initdb` or `pg_basebackup` that it runs. PostgreSQL survives, because
+    /// it runs in its own session.
     fn kill_patroni(&mut self, at: usize) {
         let Some(mut patroni) = self.patroni[at].take() else { return };
         if matches!(patroni.try_wait(), Ok(None)) {

@@ -7,7 +7,8 @@ use std::path::Path;
 const PATRONI: &str = include_str!("../../../../docs/deploy/patroni.yml");
 const ETCD: &str = include_str!("../../../../docs/deploy/etcd.env");
 
-/// Ports differ from the standard ones, on which a system service may listen at every address.
+/// PostgreSQL's port. The cluster avoids standard ports, which a system service may have bound on
+/// all addresses.
 pub(super) const POSTGRES_PORT: u16 = 15_432;
 const PORTS: [(u16, u16); 4] =
     [(5_432, POSTGRES_PORT), (8_008, 18_008), (2_379, 12_379), (2_380, 12_380)];
@@ -19,7 +20,7 @@ watchdog: {mode: 'off'}
 postgresql: {parameters: {dynamic_shared_memory_type: mmap}}
 ";
 
-/// The replacements for one host, in the order in which they apply.
+/// The text replacements that adapt the production files to one host, applied in order.
 pub(super) struct Deployment(Vec<(String, String)>);
 
 impl Deployment {

@@ -1,5 +1,5 @@
 //! The failover drill: injects each fault under load, waits for service, repairs the fault and
-//! waits for full redundancy. Safety and recovery are expectations. Outages are only measured,
+//! waits for full redundancy. Safety and recovery are asserted. Outage durations are only reported,
 //! because they depend on the machine.
 
 use super::Cluster;
@@ -26,7 +26,7 @@ const OUTAGE_LIMIT: Duration = Duration::from_secs(30);
 const WARM_UP: Duration = Duration::from_secs(1);
 const ALL_GATEWAYS: [usize; 3] = [0, 1, 2];
 
-/// Takes the journal's row lock, behind which the next writer waits with the advisory lock held.
+/// Locks the journal's head row, so that the next writer blocks while holding the advisory lock.
 const BLOCK_WRITERS: &str = "BEGIN; SELECT number FROM head WHERE name = 'journal' FOR UPDATE";
 const LOCK_HOLDER: &str = "SELECT pg_stat_clear_snapshot(); \
     SELECT host(client_addr) FROM pg_locks JOIN pg_stat_activity USING (pid) \
@@ -36,15 +36,15 @@ const LOCK_HOLDER: &str = "SELECT pg_stat_clear_snapshot(); \
 pub(super) enum Fault {
     /// Send SIGKILL to the primary's Patroni and PostgreSQL.
     KillPrimary,
-    /// Cut the primary's host, with its etcd member, off from all others.
+    /// Isolate the primary's host, including its etcd member, from all other hosts.
     PartitionPrimary,
-    /// Cut it off from the other database hosts only, so that gateways keep writing to it.
+    /// Isolate the primary from the other database hosts only, so that gateways keep writing to it.
     SplitBrain,
-    /// Cut the synchronous standby's host off from all others.
+    /// Isolate the synchronous standby's host from all other hosts.
     PartitionStandby,
     /// Send SIGKILL to a gateway that holds the journal's write lock.
     KillGateway,
-    /// Cut a gateway that holds the write lock off from the database, but not from customers.
+    /// Isolate a gateway that holds the write lock from the database, but not from customers.
     PartitionGateway,
 }
 
@@ -58,7 +58,7 @@ impl Fault {
 struct Round {
     fault: Fault,
     began: Instant,
-    /// Service was back, and the repair began.
+    /// When service resumed and the repair began.
     recovered: Instant,
     ended: Instant,
 }
@@ -69,7 +69,7 @@ struct Drill<'n> {
     progress: Progress,
 }
 
-/// Runs the drill with the given faults, or with all if there are none.
+/// Runs the drill with the faults in `only`, or with all faults if `only` is empty.
 pub(super) fn run(dir: &Path, only: &[Fault]) -> Result<Report> {
     let (progress, network) = (Progress::new(Instant::now()), Network::isolated()?);
     let cluster = Cluster::start(&network, dir, PAYERS, &progress)?;
@@ -102,7 +102,8 @@ impl Drill<'_> {
             self.wait_for_service(began + WARM_UP, &ALL_GATEWAYS)?;
             let victim = self.inject(fault, roles)?;
             self.progress.say(&format!("{}: {victim}", fault.name()));
-            // A primary that wrongly keeps acknowledging payments must not end its fault early.
+            // Wait for the failover: an old primary that wrongly keeps acknowledging payments would
+            // otherwise look like recovered service.
             if victim == Host::Database(roles.primary) {
                 self.cluster.database.wait_for_promotion(roles.primary)?;
             }
@@ -119,7 +120,7 @@ impl Drill<'_> {
         Ok(rounds)
     }
 
-    /// Returns the affected host.
+    /// Injects a fault and returns the affected host.
     fn inject(&mut self, fault: Fault, roles: Roles) -> Result<Host> {
         let (network, everyone) = (self.cluster.network, Host::all().collect::<Vec<_>>());
         let [primary, standby] = [roles.primary, roles.synchronous].map(Host::Database);
@@ -132,7 +133,8 @@ impl Drill<'_> {
         }
     }
 
-    /// Stalls the journal until a gateway waits with the write lock held, and fails that gateway.
+    /// Stalls the journal until a gateway blocks while holding the write lock, then kills or
+    /// partitions that gateway.
     fn fail_lock_holder(&mut self, fault: Fault, roles: Roles) -> Result<Host> {
         let Cluster { database, gateways, network, .. } = &mut self.cluster;
         let session = database.connect(roles.primary, "hundi")?;

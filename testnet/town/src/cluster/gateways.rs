@@ -59,7 +59,7 @@ impl<'n> Gateways<'n> {
         Ok(())
     }
 
-    /// Sends SIGKILL.
+    /// Kills a gateway with SIGKILL.
     pub(super) fn kill(&mut self, at: usize) -> Result<()> {
         self.processes[at].take().map_or(Ok(()), Process::kill)
     }
@@ -106,8 +106,8 @@ impl<'n> Gateways<'n> {
     }
 }
 
-/// Returns the web wallet if it is built. Otherwise creates the placeholder that the public
-/// listener needs to start.
+/// Returns the web wallet's directory if the wallet is built. Otherwise creates a placeholder,
+/// which the public listener needs in order to start.
 fn page(dir: &Path) -> Result<PathBuf> {
     let built = paths::page()?;
     if built.is_dir() {

@@ -1,6 +1,6 @@
-//! The drill's load: customers pay a shop, and retry each payment at the next gateway with the same
-//! idempotency key until it is acknowledged. A payer's nth payment is for n minor units, which
-//! identifies it in the books independently of keys and ids.
+//! The drill's load generator: customers pay a shop, and retry each payment at the next gateway
+//! with the same idempotency key until it is acknowledged. A payer's nth payment is for n minor
+//! units, which identifies it in the journal independently of keys and ids.
 
 use super::customers::{ATTEMPT_TIMEOUT, Api, Customer, RETRY_DELAY, Request, text};
 use anyhow::{Result, anyhow, bail, ensure};
@@ -20,7 +20,7 @@ pub(super) struct Payment {
     pub(super) payer: usize,
     pub(super) amount_minor: u64,
     pub(super) id: String,
-    /// The gateway that acknowledged it.
+    /// Index of the gateway that acknowledged the payment.
     pub(super) gateway: usize,
     pub(super) attempts: usize,
     pub(super) first_sent: Instant,
@@ -30,9 +30,9 @@ pub(super) struct Payment {
 #[derive(Debug, Default)]
 struct Shared {
     payments: Mutex<Vec<Payment>>,
-    /// Customers start no further payment.
+    /// When set, customers complete their current payment and stop.
     is_finishing: AtomicBool,
-    /// Customers also abandon their current payment.
+    /// When set, customers abandon their current payment and stop.
     is_aborted: AtomicBool,
 }
 
@@ -60,8 +60,8 @@ impl Load {
         Self { shared, customers }
     }
 
-    /// Whether every customer, and each of `gateways`, has completed a payment begun after `since`.
-    /// Fails if a payment was rejected.
+    /// Returns whether every customer, and each of `gateways`, has completed a payment that began
+    /// after `since`. Fails if a payment was rejected.
     pub(super) fn is_served(&mut self, since: Instant, gateways: &[usize]) -> Result<bool> {
         if let Some(at) = self.customers.iter().position(JoinHandle::is_finished) {
             join(self.customers.remove(at))?;

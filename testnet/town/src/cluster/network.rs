@@ -1,5 +1,5 @@
-//! The cluster's hosts and their network: loopback addresses, or one network namespace per host on
-//! a private bridge. Only the second can be partitioned.
+//! The cluster's hosts and their network: either loopback addresses, or one network namespace per
+//! host on a private bridge. Only the namespaced network can be partitioned.
 
 use crate::town::process::{LOOK_EVERY, check_interrupted, pause};
 use anyhow::{Context, Result, anyhow, ensure};
@@ -14,15 +14,15 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-/// A hardware address that no host has. Frames sent to it vanish without an error.
+/// An unassigned MAC address. Frames sent to it are silently dropped.
 const NOWHERE: &str = "02:00:00:00:00:ff";
 /// The last byte of the bridge's address, from which customers connect.
 const BRIDGE: u8 = 100;
 
-/// A machine of the cluster, by its index from 0.
+/// A host of the cluster, identified by role and zero-based index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Host {
-    /// Runs etcd, Patroni and PostgreSQL.
+    /// A host that runs etcd, Patroni and PostgreSQL.
     Database(usize),
     Gateway(usize),
 }
@@ -36,7 +36,7 @@ impl Host {
         Self::DATABASES.into_iter().chain(Self::GATEWAYS)
     }
 
-    /// The last byte of its IP and hardware addresses.
+    /// Returns the last byte of the host's IP and MAC addresses.
     fn number(self) -> u8 {
         match self {
             Self::Database(at) => 11 + at as u8,
@@ -57,7 +57,7 @@ impl fmt::Display for Host {
 #[derive(Debug)]
 pub(super) struct Network {
     prefix: [u8; 3],
-    /// Empty on loopback.
+    /// Each host's network namespace. Empty for a loopback network.
     namespaces: Vec<(Host, File)>,
 }
 
@@ -153,7 +153,7 @@ fn hardware_address(host: Host) -> String {
     format!("02:00:00:00:00:{:02x}", host.number())
 }
 
-/// Creates a network namespace with a link to the bridge. It lasts as long as the returned file.
+/// Creates a network namespace connected to the bridge. The returned file keeps it alive.
 fn plug_in(host: Host) -> Result<File> {
     // `cat` keeps the namespace alive until its input closes.
     let mut holder =
@@ -203,7 +203,8 @@ pub(super) fn wait_for_namespaces(mut unshare: Child) -> Result<ExitStatus> {
         if let Some(status) = unshare.try_wait()? {
             return check_interrupted().map(|()| status);
         }
-        // When process 1 exits, all others end before `unshare` does, so none writes a file later.
+        // Terminate process 1 of the namespace. All other processes in it then exit before
+        // `unshare` does, so none can write a file after this function returns.
         if let (Err(_), Some(init)) = (check_interrupted(), children(unshare.id()).first()) {
             kill_process(*init, Signal::TERM).ok();
         }

@@ -1,5 +1,5 @@
-//! Judges a drill: compares the customers' own record of acknowledged payments with the statements
-//! and balances that each gateway serves, then has each gateway audit the journal.
+//! Verifies a drill: compares the customers' own record of acknowledged payments with the
+//! statements and balances that each gateway serves, then audits the journal at each gateway.
 
 use super::Cluster;
 use super::customers::{Customer, OPENING_MINOR, Request, text};
@@ -10,15 +10,15 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A statement: the ids of an account's payments, by amount.
+/// An account statement: the ids of the outgoing payments, keyed by amount.
 type Statement = BTreeMap<u64, Vec<String>>;
 
-/// The payments that are wrong at any gateway, by their index in the customers' record.
+/// The payments that any gateway lost or duplicated, as indices into the customers' record.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Findings {
     pub(super) lost: BTreeSet<usize>,
     pub(super) doubled: BTreeSet<usize>,
-    /// Statement lines for amounts that the customer never paid.
+    /// Number of statement lines for amounts that the customer never paid.
     pub(super) unexpected: usize,
 }
 
@@ -51,8 +51,8 @@ pub(super) fn judge(
     expectations.equal("lost payments", &0, &findings.lost.len());
     expectations.equal("doubled payments", &0, &findings.doubled.len());
     expectations.equal("unexpected payments", &0, &findings.unexpected);
-    // After the statements, because a replay would restore a lost payment. Before the balances,
-    // which then show a replay that paid again.
+    // Replay after reading the statements, because a replay would restore a lost payment, and
+    // before reading the balances, so that they expose a replay that paid twice.
     expectations.equal("replays with another id", &0, &replay(cluster, payments)?);
     let paid = |payer: Option<usize>| -> u64 {
         let own = payments.iter().filter(|it| payer.is_none_or(|payer| payer == it.payer));
@@ -73,8 +73,8 @@ pub(super) fn judge(
     Ok(findings)
 }
 
-/// Resends to another gateway each payment that needed a retry, and the payer's previous one: those
-/// are the closest to a fault. Returns how many were not recognised.
+/// Replays the payments closest to a fault at another gateway: each one that needed a retry, and
+/// the payer's previous one. Returns how many replays returned a different payment id.
 fn replay(cluster: &Cluster<'_>, payments: &[Payment]) -> Result<usize> {
     let retried = payments.iter().filter(|it| it.attempts > 1);
     let near: BTreeSet<_> = retried

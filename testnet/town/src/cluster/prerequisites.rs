@@ -5,7 +5,7 @@ use anyhow::{Result, bail};
 use std::ffi::OsStr;
 use std::path::PathBuf;
 
-/// The programs of a database host.
+/// Paths of the programs that a database host needs.
 #[derive(Debug)]
 pub(super) struct Programs {
     pub(super) etcd: PathBuf,

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-/// What people are shown of a node.
+/// Columns of the report's table of nodes, in the syntax of [`Table::of_list`].
 const NODE: [&str; 5] = [
     "name",
     "before/digest as before the bank was reached",
@@ -20,93 +20,94 @@ const NODE: [&str; 5] = [
     "end/entries as entries",
 ];
 
-/// Payments by what became of them. What was accepted is settled or contested in the end.
+/// Payment counts by outcome. Every accepted payment ends up settled or contested.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct Payments {
-    /// Signed, the cheat's included.
+    /// Payments signed, including the double spender's.
     pub made: u64,
-    /// Accepted by their payees, offline.
+    /// Payments that their payees accepted offline.
     pub accepted: u64,
-    /// Settled by the bank.
+    /// Payments that the bank settled.
     pub settled: u64,
-    /// Refused by their payees.
+    /// Payments that their payees refused.
     pub refused: u64,
-    /// Under review after the contradiction.
+    /// Payments under review by the bank because of the double spend.
     pub contested: u64,
     /// Refunds signed and accepted.
     pub refunded: u64,
-    /// Not signed by the payer's own device: payees would not have accepted.
+    /// Payments that the payer's device declined to sign, because payees would have refused them.
     pub held_back: u64,
 }
 
-/// What one payee of the cheat got.
+/// The outcome for one payee of the double spender.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct PayeeLine {
-    /// Who.
+    /// The payee's name.
     pub name: String,
-    /// The payment's place in the cheat's log.
+    /// The payment's sequence number in the double spender's log.
     pub sequence: u32,
-    /// What was promised, minor units.
+    /// Amount of the payment, in minor units.
     pub amount_minor: u64,
-    /// What the bank has paid, minor units.
+    /// Amount that the bank has paid out, in minor units.
     pub got_minor: u64,
-    /// How the bank decided.
+    /// The bank's decision on the payment, such as `settled`.
     pub outcome: String,
 }
 
-/// The double spend.
+/// Results of the double spend.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Equivocations {
-    /// Tried.
+    /// Number of double spends attempted.
     pub attempted: u64,
-    /// Proven.
+    /// Number of double spends for which a proof was produced.
     pub proven: u64,
-    /// Honest nodes and gateways that hold the proof in the end.
+    /// Number of honest nodes and gateways that hold the double-spend proof at the end.
     pub nodes_with_proof: usize,
-    /// What each payee got by the loss rule.
+    /// The amount that each payee received under the bank's loss rule.
     pub payees: Vec<PayeeLine>,
 }
 
-/// Digest and entries of one node, at two moments.
+/// One node's replica digest and entry count, before settlement and at the end.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeLine {
-    /// Whose it is.
+    /// Name of the device's owner, or of the gateway.
     pub name: String,
-    /// Before the gateway was reached.
+    /// Digest and entry count before the courier reached the gateway.
     pub before: Option<(String, u64)>,
-    /// In the end.
+    /// Digest and entry count at the end of the demo.
     pub end: Option<(String, u64)>,
 }
 
-/// What was found out while it ran.
+/// Measurements collected during a demo run.
 #[derive(Debug, Default)]
 pub(crate) struct Facts {
-    /// Payments.
+    /// Payment counts by outcome.
     pub payments: Payments,
-    /// The double spend.
+    /// Results of the double spend.
     pub equivocations: Equivocations,
-    /// From signing to the payee's verdict at the payer.
+    /// Latencies from signing a payment until the payer received the payee's receipt.
     pub answered: Vec<Duration>,
-    /// From signing until a whole village held it.
+    /// Latencies from signing a payment until it had replicated to the whole village.
     pub spread: Vec<Duration>,
-    /// From the courier's setting out until a whole village held the proof.
+    /// Latencies from the courier's departure until a whole village held the double-spend proof.
     pub proof_spread: Vec<Duration>,
-    /// From the courier's setting out until the bank had decided everything.
+    /// Time from the courier's departure until the bank had decided every payment.
     pub bank: Option<Duration>,
-    /// The books, by currency.
+    /// The bank's final balances, by currency.
     pub books: BTreeMap<String, Book>,
-    /// What the bank's audit said.
+    /// Whether the bank's audit passed. `None` if it did not run.
     pub audited: Option<bool>,
-    /// All honest nodes, then the gateway.
+    /// Digests and entry counts of all honest nodes, followed by the gateway's.
     pub lines: Vec<NodeLine>,
-    /// Whether all honest nodes agreed before the gateway was reached, entries as counted.
+    /// Whether all honest nodes had the same digest and the expected entry count before the courier
+    /// reached the gateway.
     pub converged_before_gateway: bool,
-    /// Whether all honest nodes and the gateway agreed in the end.
+    /// Whether all honest nodes and the gateway had the same digest at the end.
     pub converged: bool,
 }
 
 impl Facts {
-    /// One report of all of it, and of what was expected meanwhile.
+    /// Builds the report from the measurements and the checked expectations.
     pub(super) fn report(
         self,
         seed: u64,
@@ -127,7 +128,7 @@ impl Facts {
         });
         let facts = json!({
             "seed": seed,
-            // The cheat and its clone come on top.
+            // The honest nodes, plus the double spender and its clone.
             "nodes": honest_nodes + 2,
             "gateways": 1,
             "honest_nodes": honest_nodes,
@@ -214,7 +215,7 @@ fn millis(duration: &Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Median and longest, in milliseconds.
+/// Returns the median and maximum in milliseconds and the sample count, or `None` if empty.
 fn span(durations: &[Duration]) -> Option<Value> {
     let mut sorted: Vec<u64> = durations.iter().map(millis).collect();
     sorted.sort_unstable();
@@ -222,7 +223,7 @@ fn span(durations: &[Duration]) -> Option<Value> {
     Some(json!({ "median": sorted[sorted.len() / 2], "longest": longest, "count": sorted.len() }))
 }
 
-/// Minor units as people write them; the demo's currency has two decimals.
+/// Formats minor units as a decimal amount. The demo's currency has two decimal places.
 fn major(minor: u64) -> String {
     hundi_decimal::format(minor, 2)
 }
@@ -232,7 +233,7 @@ fn signed_major(minor: i64) -> String {
     format!("{sign}{}", major(minor.unsigned_abs()))
 }
 
-/// Leaves a network running and says how to talk to it.
+/// Leaves the cluster's processes running, and returns example commands for using them.
 pub(super) fn how_to_talk(world: World, dir: &Path) -> String {
     let gateway = world.gateway.dir.display().to_string();
     let devices: Vec<String> =

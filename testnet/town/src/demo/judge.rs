@@ -9,8 +9,9 @@ use crate::town::answers::{Audit, Books, Case, Row};
 use anyhow::Result;
 
 impl Run<'_> {
-    /// What each payee of the cheat got: below the contradiction always, of the two branches the
-    /// one that was durable first, because the reserve cannot hold both.
+    /// Checks the payouts to the double spender's payees. The payment before the conflict is paid
+    /// in full. Of the two conflicting payments, only the one that the bank persisted first is,
+    /// because the reserve cannot cover both.
     pub(super) fn loss_rule(&mut self, case: &Case) -> Result<()> {
         let name_of = |author: &Option<String>| {
             let held = author.as_ref().and_then(|author| {
@@ -59,7 +60,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// What people see in the end, payees' side and payers' side.
+    /// Checks the final payment states in the payers' and payees' histories.
     pub(super) fn histories(&mut self) -> Result<()> {
         let Counts { accepted, refused, refunded, .. } = self.script.counts();
         let mut rows = Vec::new();
@@ -89,6 +90,8 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Checks the account balances against the script, and that the journal balances and passes its
+    /// audit.
     pub(super) fn books(&mut self) -> Result<()> {
         let gateway = &self.world.gateway;
         let mut wealth = self.script.wealth_minor();
@@ -114,7 +117,8 @@ impl Run<'_> {
             &(true, Vec::new()),
             &(audit.ok, findings),
         );
-        // What was settled before its payee's refusal arrived went back to its payer.
+        // The audit also counts payments that settled and were then returned to the payer because
+        // the payee's refusal arrived later.
         let intake = gateway.intake()?;
         let settled = intake.settled + intake.returned;
         self.expect.equal("and recounts what was settled", &settled, &audit.settled);

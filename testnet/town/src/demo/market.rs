@@ -12,35 +12,37 @@ use hundi_transports::conformance::PATIENCE;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-/// Acts between two looks at how far everything has spread.
+/// Number of scripted actions between measurements of the replication latency.
 const SPREAD_EVERY: usize = 10;
 
-/// What a market came to.
+/// Results of one village's market phase.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
-    /// What was seen to happen.
+    /// Observed payment counts.
     pub(super) counts: Counts,
-    /// From a payment's signing to its payee's verdict at its payer.
+    /// Latencies from signing a payment until the payer received the payee's receipt.
     pub(super) answered: Vec<Duration>,
-    /// From a payment's signing until every device of the village held it and all before it.
+    /// Latencies from signing a payment until every device in the village held it and all earlier
+    /// ones.
     pub(super) spread: Vec<Duration>,
-    /// Whether something came out otherwise than the script says.
+    /// Checks of the observed counts against the script.
     pub(super) expectations: Expectations,
 }
 
-/// Who is at a market.
+/// Runner of one village's scripted payments.
 pub(super) struct Market<'a> {
     pub(super) world: &'a World,
     pub(super) script: &'a Script,
     pub(super) village: &'a Village,
-    /// Numbers of all devices here, strangers included.
+    /// Indices of all devices in the village, including the courier and the double spender or its
+    /// clone.
     pub(super) present: &'a [usize],
-    /// Entries that everybody holds before it begins.
+    /// Number of log entries that every device holds before the market starts.
     pub(super) before: u64,
 }
 
 impl Market<'_> {
-    /// Carries out every act.
+    /// Executes the village's scripted actions in order.
     pub(super) fn run(&self, progress: &Progress) -> Result<Outcome> {
         let mut outcome = Outcome::default();
         let mut ids: Vec<Option<String>> = Vec::new();
@@ -128,7 +130,7 @@ impl Market<'_> {
         Ok(row.id)
     }
 
-    /// Waits until everybody here holds that many entries and the same digest.
+    /// Waits until every device in the village holds `entries` log entries and has the same digest.
     pub(super) fn converge(&self, entries: u64) -> Result<Duration> {
         let (took, seen) = wait_until(
             || cores(self.world, self.present),
@@ -141,20 +143,20 @@ impl Market<'_> {
         })
     }
 
-    /// A cheat's payment to whom the script says.
+    /// Makes the double-spending device `cheat` pay this village's scripted victim.
     pub(super) fn cheat(&self, cheat: usize, amount_minor: u64) -> Result<Row> {
         let person = self.village.cheated;
         let request = request(self.device(person), amount_minor, "two goats")?;
         pay(self.device(cheat), &request)
     }
 
-    /// The name of whom the cheat pays here.
+    /// Returns the name of the double spender's victim in this village.
     pub(super) fn cheated(&self) -> &str {
         &self.script.people[self.village.cheated].name
     }
 }
 
-/// Asks for money.
+/// Creates a payment request on the payee's device.
 pub(super) fn request(payee: &Device, amount_minor: u64, memo: &str) -> Result<Request> {
     let body = json!({
         "amount_minor": amount_minor, "currency": CURRENCY, "memo": memo, "expires_s": 3600,
@@ -162,14 +164,14 @@ pub(super) fn request(payee: &Device, amount_minor: u64, memo: &str) -> Result<R
     Ok(payee.client()?.post("/v1/requests", &body)?)
 }
 
-/// Pays, and waits for the payee's verdict.
+/// Pays a request, and waits for the payee to accept or refuse the payment.
 pub(super) fn pay(payer: &Device, request: &Request) -> Result<Row> {
     let body = json!({ "uri": request.uri });
     let signed: Signed = payer.client()?.post("/v1/payments", &body)?;
     answer(payer, &signed.id)
 }
 
-/// Waits until the other party has given its verdict on what a device has signed.
+/// Polls a payment or refund until the payee has accepted or refused it.
 fn answer(device: &Device, id: &str) -> Result<Row> {
     let begun = Instant::now();
     loop {
@@ -184,7 +186,7 @@ fn answer(device: &Device, id: &str) -> Result<Row> {
     }
 }
 
-/// Digest and number of entries of some devices.
+/// Returns the replica digest and entry count of each of `devices`.
 pub(super) fn cores(world: &World, devices: &[usize]) -> Result<Vec<(String, u64)>> {
     let core = |device: &usize| {
         let status = world.devices[*device].status()?;

@@ -21,26 +21,27 @@ use std::time::Instant;
 const TOWN: Place = Place::At("the bank's town");
 const ROAD: Place = Place::At("the road");
 
-/// The names of all devices in order: the script's people, then the cheat. Its clone comes later.
+/// Returns the device names in index order: the script's people, then the double spender. Its clone
+/// is added later.
 pub(super) fn names(script: &Script) -> Vec<String> {
     let people = script.people.iter().map(|person| person.name.clone());
     people.chain(["Mallory (cheat)".to_owned()]).collect()
 }
 
-/// What the steps share.
+/// State shared by the demo's phases.
 pub(super) struct Run<'a> {
     pub(super) world: &'a mut World,
     pub(super) script: &'a Script,
     pub(super) facts: &'a mut Facts,
     pub(super) expect: &'a mut Expectations,
     progress: &'a Progress,
-    /// Accounts of all people and of the cheat.
+    /// Bank account ids of the script's people, followed by the double spender's.
     pub(super) accounts: Vec<String>,
     cheat: usize,
     clone: usize,
 }
 
-/// Runs everything.
+/// Runs all phases in order.
 pub(super) fn run(
     world: &mut World,
     script: &Script,
@@ -73,7 +74,7 @@ impl Run<'_> {
         Place::At(self.script.villages[village].name)
     }
 
-    /// The honest people of a village and the courier, if told.
+    /// Returns the device indices of a village's residents, plus the courier's if `courier` is set.
     fn people_of(&self, village: usize, courier: bool) -> Vec<usize> {
         let courier = courier.then_some(self.script.courier());
         self.script.villages[village].members.iter().copied().chain(courier).collect()
@@ -109,8 +110,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The bank goes out of reach; the cheat pays once honestly; its disk is copied; the villages
-    /// part.
+    /// Disconnects the bank, has the double spender make one honest payment, clones its device, and
+    /// partitions the two villages.
     fn part(&mut self) -> Result<()> {
         let moves: Vec<_> = (0..self.world.devices.len()).map(|device| (device, ROAD)).collect();
         self.world.place(&moves, Some(Place::Nowhere))?;
@@ -149,7 +150,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Both markets at once, then the double spend: one sequence number, two payees.
+    /// Runs both villages' markets concurrently, then the double spend: two payments to different
+    /// payees with the same sequence number.
     fn market(&mut self) -> Result<()> {
         self.say("market morning in both villages");
         let present = [
@@ -184,7 +186,7 @@ impl Run<'_> {
         let one_place = (first.sequence, true);
         let seen = (second.sequence, first.id != second.id);
         self.expect.equal("it is one sequence number and two entries", &one_place, &seen);
-        // The cheat's payments count like any other: the honest one and both branches.
+        // Count the double spender's three payments: the honest one and the two conflicting ones.
         let received = [&first, &second].iter().filter(|row| row.state == "received").count();
         self.facts.payments.made += 3;
         self.facts.payments.accepted += 1 + received as u64;
@@ -211,7 +213,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The courier carries everything from the first village to the second and back.
+    /// Moves the courier to the second village and back, which syncs the villages and exposes the
+    /// double spend.
     fn courier(&mut self) -> Result<()> {
         let total = self.script.counts().entries();
         for (village, from) in [(1, 0), (0, 1)] {
@@ -235,7 +238,8 @@ impl Run<'_> {
             })?;
             self.facts.proof_spread.push(begun.elapsed());
             self.facts.equivocations.proven = 1;
-            // The cheat's three entries are evidence now, not core; every answer is carried.
+            // The double spender's three entries are no longer in the replicated core set. They are
+            // cached as evidence, along with the receipts of all payments.
             let name = format!("{}: the entries and answers of both villages", names[0]);
             self.expect.wait(&name, &vec![(total, total + 3 + 3); everybody], || {
                 let held = |person: &usize| {
@@ -274,13 +278,14 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The courier reaches the gateway: everything is decided there.
+    /// Connects the courier to the gateway, and waits until the bank has decided every payment.
     fn bank(&mut self) -> Result<()> {
         self.say("the courier walks to the bank");
         let begun = Instant::now();
         self.world.place(&[(self.script.courier(), TOWN)], Some(TOWN))?;
         let Counts { accepted, refused, refunded, .. } = self.script.counts();
-        // The cheat's honest payment, and the branch that the bank made durable first.
+        // The extra two settled payments are the double spender's honest one, and the conflicting
+        // one that the bank persisted first.
         let expected = (accepted + refunded + 2, refused, 1);
         let gateway = &self.world.gateway;
         let name = "the bank has decided: settled, refused, contested";
@@ -295,7 +300,7 @@ impl Run<'_> {
         let (courier, author) = (&self.world.devices[self.script.courier()], self.cheat_author());
         let network = gateway.status()?.network.parse()?;
         self.expect.wait("the courier holds all settlement outcomes", &true, || {
-            // Asked first: what it has told by then is among its records.
+            // Query this first: if no checkpoint is due, the records fetched next include them all.
             let told = gateway.intake()?.checkpoint_due.is_none();
             let signed = checkpoints(gateway.client(), "/v1/records", &network)?;
             let held = checkpoints(courier.client()?, "/v1/export", &network)?;
@@ -307,7 +312,8 @@ impl Run<'_> {
         self.loss_rule(&case)
     }
 
-    /// The courier carries the outcomes to both villages; one villager gets them as a file.
+    /// Delivers the settlement outcomes to both villages by courier, and to one offline villager by
+    /// file export and import.
     fn outcomes(&mut self) -> Result<()> {
         let offline = self.script.villages[1].members.last().copied();
         let offline = offline.context("a village without people")?;
@@ -347,7 +353,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The roads are open again: everybody agrees with everybody, and the books with the script.
+    /// Reconnects all honest nodes and the gateway, then checks that they converge and that the
+    /// bank's balances match the script.
     fn end(&mut self) -> Result<()> {
         self.say("reconnecting all nodes and auditing the bank");
         let honest = self.honest();
@@ -398,14 +405,14 @@ fn note_market(facts: &mut Facts, expect: &mut Expectations, outcome: Outcome) {
     expect.extend(outcome.expectations);
 }
 
-/// The checkpoints in a file of items that a program gives.
+/// Downloads the record export at `path`, and returns the bank checkpoints in it.
 fn checkpoints(client: &Client, path: &str, network: &NetworkId) -> Result<BTreeSet<Vec<u8>>> {
     let file = container::decode(&client.read(path)?)?;
     let is_one = |item: &Vec<u8>| matches!(Item::decode(network, item), Ok(Item::Checkpoint(_)));
     Ok(file.items.into_iter().filter(is_one).collect())
 }
 
-/// Rows that are neither settled nor refused nor contested.
+/// Counts the payments in these people's histories that still await an outcome.
 fn open_rows(world: &World, people: &[usize]) -> Result<usize> {
     let mut open = 0;
     for person in people {

@@ -5,25 +5,27 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 
-/// Payments that every villager makes: a grant lets ten entries stand unsettled, and one is left
+/// Number of payments per villager. A spending grant allows ten unsettled entries, and one is kept
 /// for a refund.
 const PAYMENTS_EACH: usize = 9;
-/// Requests per village that two payers answer: the second one must be refused.
+/// Number of requests per village that are paid twice. The payee must refuse the second payment.
 const TWICE_PER_VILLAGE: usize = 2;
-/// Villagers per village who return a payment that they received.
+/// Number of villagers per village who refund a payment.
 const REFUNDS_PER_VILLAGE: usize = 3;
-/// Payments that the courier makes in its own village.
+/// Number of payments that the courier makes in its home village.
 const COURIER_PAYMENTS: usize = 4;
 /// Minor units per major unit.
 const MAJOR: u64 = 100;
 
-/// What the cheat pays before it cheats.
+/// Amount of the double spender's honest payment before the conflict, in minor units.
 pub const BELOW_MINOR: u64 = 100 * MAJOR;
-/// What the cheat promises in the first village.
+/// Amount that the double spender pays in the first village, in minor units.
 pub const FIRST_BRANCH_MINOR: u64 = 600 * MAJOR;
-/// What its clone promises under the same sequence number in the other one.
+/// Amount that the double spender's clone pays in the second village under the same sequence
+/// number, in minor units.
 pub const SECOND_BRANCH_MINOR: u64 = 700 * MAJOR;
-/// The cheat's grant: enough for either, not for both.
+/// The double spender's offline limit, in minor units. It covers either conflicting payment, but
+/// not both.
 pub const CHEAT_LIMIT_MINOR: u64 = 1_000 * MAJOR;
 
 const NAMES: [&str; 24] = [
@@ -32,93 +34,93 @@ const NAMES: [&str; 24] = [
     "Yusuf", "Zoya",
 ];
 
-/// Somebody with a device and an account.
+/// A demo participant with a device and a bank account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Person {
-    /// For people.
+    /// Display name.
     pub name: String,
-    /// What the bank puts into the account first, minor units.
+    /// Opening account balance, in minor units.
     pub fund_minor: u64,
-    /// How much of it may be promised offline.
+    /// Offline spending limit, in minor units.
     pub limit_minor: u64,
 }
 
-/// One thing that happens at a market. Persons are numbered as in [`Script::people`].
+/// One scripted market action. People are identified by their index in [`Script::people`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
-    /// One pays another, and is accepted.
+    /// A payment that the payee accepts.
     Pay {
-        /// Who pays.
+        /// Index of the payer.
         payer: usize,
-        /// Who is paid.
+        /// Index of the payee.
         payee: usize,
-        /// Minor units.
+        /// Amount, in minor units.
         amount_minor: u64,
     },
-    /// Two pay one request: the second is refused, with a signature.
+    /// Two payments of the same request. The payee signs a refusal of the second.
     PayTwice {
-        /// Who pays first.
+        /// Index of the first payer.
         first: usize,
-        /// Who pays after that was accepted.
+        /// Index of the second payer, who pays after the first payment was accepted.
         second: usize,
-        /// Who asked once.
+        /// Index of the payee, who issued the request.
         payee: usize,
-        /// Minor units.
+        /// Requested amount, in minor units.
         amount_minor: u64,
     },
-    /// A payee returns what an earlier act paid it, whole or in part.
+    /// A full or partial refund of an earlier payment.
     Refund {
-        /// The number of that act in the same village.
+        /// Index of the refunded payment in the village's actions.
         of: usize,
-        /// Minor units.
+        /// Refunded amount, in minor units.
         amount_minor: u64,
     },
-    /// Somebody tries to promise more than payees would accept now: the device does not sign.
+    /// An attempt to pay more than payees would accept, which the payer's device declines to sign.
     HoldBack {
-        /// Who tries.
+        /// Index of the payer.
         payer: usize,
-        /// To whom.
+        /// Index of the intended payee.
         payee: usize,
-        /// Minor units.
+        /// Attempted amount, in minor units.
         amount_minor: u64,
     },
 }
 
-/// A village: who lives there, and its morning.
+/// A village's residents and scripted actions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Village {
-    /// For people.
+    /// Display name.
     pub name: &'static str,
-    /// Numbers of the persons who live there.
+    /// Indices of the residents in [`Script::people`].
     pub members: Vec<usize>,
-    /// What happens, in order.
+    /// The market actions, in execution order.
     pub acts: Vec<Act>,
-    /// Whom the cheat pays here.
+    /// Index of the resident whom the double spender pays.
     pub cheated: usize,
 }
 
-/// What must come out of some acts.
+/// Payment counts by outcome, for a sequence of actions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Payments signed.
+    /// Payments signed, whether accepted or refused.
     pub made: u64,
-    /// Of them accepted by their payees.
+    /// Payments that their payees accepted.
     pub accepted: u64,
-    /// Of them refused by their payees.
+    /// Payments that their payees refused.
     pub refused: u64,
     /// Refunds signed and accepted.
     pub refunded: u64,
-    /// Payments that the payer's own device did not sign.
+    /// Payments that the payer's device declined to sign.
     pub held_back: u64,
 }
 
 impl Counts {
-    /// Entries that this leaves in the logs.
+    /// Returns the number of log entries created: one per signed payment or refund.
     pub fn entries(&self) -> u64 {
         self.made + self.refunded
     }
 
-    /// Adds what one act does.
+    /// Adds the expected outcome of one action.
     pub fn add(&mut self, act: &Act) {
         match act {
             Act::Pay { .. } => {
@@ -135,7 +137,7 @@ impl Counts {
         }
     }
 
-    /// Both together.
+    /// Returns the field-wise sum of both counts.
     pub fn plus(self, other: Self) -> Self {
         Self {
             made: self.made + other.made,
@@ -148,7 +150,7 @@ impl Counts {
 }
 
 impl Village {
-    /// What its morning comes to.
+    /// Returns the expected counts for the village's actions.
     pub fn counts(&self) -> Counts {
         self.acts.iter().fold(Counts::default(), |mut counts, act| {
             counts.add(act);
@@ -157,19 +159,20 @@ impl Village {
     }
 }
 
-/// The whole morning.
+/// The demo's scenario: the participants and the actions in both villages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Script {
     /// The villagers, then the courier.
     pub people: Vec<Person>,
     /// Both villages; the courier starts in the first.
     pub villages: [Village; 2],
-    /// Whom the cheat pays before the villages part: lives in the first.
+    /// Index of the resident of the first village who receives the double spender's honest payment,
+    /// before the partition.
     pub below: usize,
 }
 
 impl Script {
-    /// The morning of that many villagers, half of them in each village.
+    /// Generates a script from `seed`, with the villagers split evenly between the two villages.
     pub fn new(seed: u64, villagers: usize) -> Self {
         let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed));
         let mut people: Vec<Person> = (0..=villagers)
@@ -195,17 +198,18 @@ impl Script {
         Self { people, villages: [one, two], below }
     }
 
-    /// The courier's number.
+    /// Returns the courier's index in `people`.
     pub fn courier(&self) -> usize {
         self.people.len() - 1
     }
 
-    /// What the whole morning comes to, without the cheat.
+    /// Returns the expected counts for both villages, excluding the double spender's payments.
     pub fn counts(&self) -> Counts {
         self.villages[0].counts().plus(self.villages[1].counts())
     }
 
-    /// What each account must hold in the end, reserve included, before what the cheat's payees got.
+    /// Returns each person's expected final balance, including the offline reserve but excluding
+    /// payments from the double spender.
     pub fn wealth_minor(&self) -> Vec<u64> {
         let mut wealth: Vec<u64> = self.people.iter().map(|person| person.fund_minor).collect();
         let mut move_minor = |from: usize, to: usize, amount: u64| {
@@ -234,7 +238,7 @@ impl Script {
     }
 }
 
-/// Payer and payee of a payment that was accepted.
+/// Returns the payer and payee of the accepted payment at index `of`, or `None` if there is none.
 pub fn parties(acts: &[Act], of: usize) -> Option<(usize, usize)> {
     match acts.get(of) {
         Some(Act::Pay { payer, payee, .. }) => Some((*payer, *payee)),
@@ -247,8 +251,8 @@ fn name(at: usize) -> String {
     NAMES.get(at).map_or_else(|| format!("Villager {}", at + 1), |name| (*name).to_owned())
 }
 
-/// A village's morning: everybody's payments shuffled, some requests answered twice, some payments
-/// returned, and one attempt at the end that goes too far.
+/// Generates a village's actions: shuffled payments, including requests that are paid twice, then
+/// refunds, and finally one attempt to overspend.
 fn acts(dice: &mut Dice, people: &[Person], members: &[usize], courier: Option<usize>) -> Vec<Act> {
     let each = |payments: usize| move |person: usize| std::iter::repeat_n(person, payments);
     let mut payers: Vec<usize> = members.iter().copied().flat_map(each(PAYMENTS_EACH)).collect();
@@ -270,14 +274,13 @@ fn acts(dice: &mut Dice, people: &[Person], members: &[usize], courier: Option<u
     add_refunds(dice, &mut acts);
     let payer = dice.choose(members);
     let payee = dice.other(members, &[payer]);
-    // With entries unsettled before it, payees accept at most nine tenths of the limit.
+    // Exceeds the cap: once a payer has unsettled entries, payees accept at most 90% of its limit.
     let amount_minor = people[payer].limit_minor / 100 * 95;
     acts.push(Act::HoldBack { payer, payee, amount_minor });
     acts
 }
 
-/// Has some payees return something, at most one payment each, at the end of the morning in the
-/// order in which they were paid.
+/// Appends refunds by randomly chosen payees, at most one each.
 fn add_refunds(dice: &mut Dice, acts: &mut Vec<Act>) {
     let mut paid: BTreeMap<usize, Vec<(usize, u64)>> = BTreeMap::new();
     for (at, act) in acts.iter().enumerate() {
@@ -290,22 +293,22 @@ fn add_refunds(dice: &mut Dice, acts: &mut Vec<Act>) {
     for (turn, payee) in payees.into_iter().take(REFUNDS_PER_VILLAGE).enumerate() {
         let received = &paid[&payee];
         let (of, amount) = received[dice.index(received.len())];
-        // Whole ones and parts.
+        // Alternate between full and half refunds.
         let amount_minor = if turn % 2 == 0 { amount } else { amount / 2 };
         acts.push(Act::Refund { of, amount_minor });
     }
 }
 
-/// Numbers from the seed.
+/// Seeded PRNG for script generation.
 struct Dice(ChaCha8Rng);
 
 impl Dice {
-    /// A number from `low` to `high`, both included.
+    /// Returns a random number in `low..=high`.
     fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.0.next_u64() % (high - low + 1)
     }
 
-    /// What something costs at the market: 5 to 60 and some quarters.
+    /// Returns a random price in minor units, from 5.00 to 60.75 in steps of 0.25.
     fn price(&mut self) -> u64 {
         self.between(5, 60) * MAJOR + self.between(0, 3) * (MAJOR / 4)
     }

@@ -5,97 +5,98 @@ pub use hundi_api::wallet::{Balance, History, Payment as Row, Request, Signed};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// What `init` of a device prints.
+/// A device's public keys, as printed by `hundi init`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Identity {
-    /// The author, as `BANK-KEY`.
+    /// The device's author id (home bank and signing key), as `BANK-KEY`.
     pub author: String,
-    /// Its X25519 key.
+    /// The device's X25519 public key, to which payment details are encrypted.
     pub sealing_key: String,
 }
 
-/// What a gateway's status says beside that of a node.
+/// The settlement counters in a gateway's `GET /v1/status` response.
 #[derive(Clone, Copy, Debug, Deserialize)]
 pub struct Intake {
-    /// Entries that the bank has durably.
+    /// Number of log entries that the bank has persisted.
     pub accepted: u64,
-    /// Settled: final.
+    /// Number of log entries settled.
     pub settled: u64,
-    /// Rejected for good.
+    /// Number of log entries permanently rejected.
     pub rejected: u64,
-    /// Under a contradiction: a review decides.
+    /// Number of log entries under review because of a double spend.
     pub contested: u64,
-    /// Settled, then returned because the payee had refused.
+    /// Number of log entries settled and then returned, because the payee had refused them.
     pub returned: u64,
-    /// Since when a checkpoint is due, Unix seconds; none when the bank has told everything.
+    /// Due time of the oldest checkpoint that the bank has yet to sign, in Unix seconds. `None` if
+    /// all outcomes are published.
     pub checkpoint_due: Option<u64>,
 }
 
 /// A customer's account at the bank.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Account {
-    /// Its id.
+    /// The account id.
     pub account: String,
-    /// At the customer's disposal, minor units.
+    /// Available balance, in minor units.
     #[serde(default)]
     pub balance_minor: u64,
-    /// Credited provisionally.
+    /// Provisional credits, in minor units.
     #[serde(default)]
     pub pending_minor: u64,
-    /// Set aside for grants.
+    /// Funds reserved for offline spending grants, in minor units.
     #[serde(default)]
     pub reserved_minor: u64,
 }
 
-/// The books of one currency.
+/// The bank's trial balance in one currency.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Book {
-    /// The sum over all accounts: zero.
+    /// Sum of all account balances, which must be zero.
     pub sum: i64,
-    /// Whether it is.
+    /// Whether the accounts sum to zero.
     pub balanced: bool,
-    /// Balances by kind of account, minor units; what the bank owes is positive.
+    /// Balances by account kind, in minor units. The bank's liabilities are positive.
     pub accounts: BTreeMap<String, i64>,
 }
 
-/// `GET /v1/books` of a gateway.
+/// Response of a gateway's `GET /v1/books`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Books {
-    /// By currency.
+    /// Trial balances, keyed by currency code.
     pub currencies: BTreeMap<String, Book>,
 }
 
-/// `GET /v1/audit` of a gateway.
+/// Response of a gateway's `GET /v1/audit`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Audit {
-    /// Whether nothing was found.
+    /// Whether the audit found no problems.
     pub ok: bool,
-    /// What was found.
+    /// Descriptions of the problems found.
     pub findings: Vec<String>,
-    /// Entries settled, recounted from the stored events.
+    /// Number of settled log entries, recounted from the stored events.
     pub settled: u64,
 }
 
-/// What one payee of a case got.
+/// The outcome for one payee in a double-spend case.
 #[derive(Clone, Debug, Deserialize)]
 pub struct CasePayee {
-    /// The entry that pays it.
+    /// Id of the log entry that pays this payee.
     pub entry: String,
-    /// Its place in the offender's log.
+    /// The entry's sequence number in the double spender's log.
     pub sequence: u32,
-    /// The payee's author, where the bank could open the entry.
+    /// The payee's author id, if the bank could decrypt the entry.
     pub payee: Option<String>,
-    /// What was promised, minor units.
+    /// Amount of the payment, in minor units.
     pub amount_minor: u64,
-    /// What the bank has paid.
+    /// Amount that the bank has paid out, in minor units.
     pub got_minor: u64,
-    /// How the bank decided.
+    /// The bank's decision on the payment, or `None` while undecided.
     pub outcome: Option<String>,
 }
 
-/// `GET /v1/cases/ID` of a gateway.
+/// Response of a gateway's `GET /v1/cases/ID`: the bank's review of a double spend.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Case {
-    /// One line per entry under the contradicted grants.
+    /// One element per payment made under the double-spent grants.
     pub payees: Vec<CasePayee>,
 }

@@ -14,13 +14,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// `EXT4_IOC_SHUTDOWN` with `EXT4_GOING_FLAGS_NOLOGFLUSH`, when a line arrives.
+/// Python script that waits for a line on stdin, then issues `EXT4_IOC_SHUTDOWN` with
+/// `EXT4_GOING_FLAGS_NOLOGFLUSH`.
 const CUT: &str = "import fcntl, os, struct, sys
 fd = os.open(sys.argv[1], os.O_RDONLY)
 print('ready', flush=True)
 sys.stdin.readline()
 fcntl.ioctl(fd, 0x8004587D, struct.pack('I', 2))";
-/// Takes up the room of a disk that is full.
+/// Name of the filler file that uses up the disk's free space.
 const BALLAST: &str = "ballast";
 
 /// A file system on a loop device, unmounted when it is dropped.
@@ -32,15 +33,15 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Makes a file system of so many bytes, with its image in `dir`, and mounts it there.
+    /// Creates an ext4 image of `bytes` bytes in `dir`, and mounts it on a subdirectory.
     ///
     /// # Errors
-    /// When the machine lacks what that needs.
+    /// Fails without root, a loop device or `mkfs.ext4`.
     pub fn make(dir: &Path, bytes: u64) -> Result<Self> {
         let (image, root) = (dir.join("image"), dir.join("mounted"));
         let made = File::create(&image).and_then(|file| file.set_len(bytes));
         made.with_context(|| format!("cannot create {}", image.display()))?;
-        // With nothing kept for root, which the judge is: full is full for everybody.
+        // `-m0` reserves no blocks for root. The tests run as root, and must see a full disk too.
         run("mkfs.ext4", &["-q".as_ref(), "-F".as_ref(), "-m0".as_ref(), &image])?;
         fs::create_dir(&root).with_context(|| format!("cannot create {}", root.display()))?;
         let mut disk = Self { image, root, mounted: false };
@@ -48,15 +49,15 @@ impl Disk {
         Ok(disk)
     }
 
-    /// Where it is mounted.
+    /// Returns the mount point.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// Makes ready to cut the power; what is slow about it is done before.
+    /// Prepares a power cut. The helper process starts here, so that [`Cutter::cut`] is fast.
     ///
     /// # Errors
-    /// When there is no python3.
+    /// Fails if `python3` is missing or cannot open the file system.
     pub fn cutter(&self) -> Result<Cutter> {
         let mut command = Command::new("python3");
         command.args(["-c", CUT]).arg(&self.root).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -68,12 +69,14 @@ impl Disk {
         Ok(Cutter(child))
     }
 
-    /// Mounts it again as after a reboot: the log is replayed. Whoever has it open must be gone.
+    /// Remounts the disk as after a reboot, which replays the ext4 journal. All processes that use
+    /// the disk must have exited.
     ///
     /// # Errors
-    /// When it stays busy or cannot be mounted.
+    /// Fails if the disk stays busy or cannot be mounted.
     pub fn reboot(&mut self) -> Result<()> {
-        // The kernel closes files a moment after their last process has been waited for.
+        // Retry the unmount: the kernel may close a process's files shortly after it has been
+        // reaped.
         let deadline = Instant::now() + PATIENCE;
         while let Err(error) = run("umount", &[&self.root]) {
             if Instant::now() > deadline {
@@ -85,10 +88,10 @@ impl Disk {
         self.mount()
     }
 
-    /// Takes up all room but about `left` bytes.
+    /// Fills the disk until about `left` bytes remain free.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the filler file cannot be created or allocated.
     pub fn fill(&self, left: u64) -> Result<()> {
         let path = self.root.join(BALLAST);
         loop {
@@ -98,19 +101,20 @@ impl Disk {
             let free = room.f_bavail * room.f_frsize;
             let taken = free.saturating_sub(left).max(1);
             match fallocate(&file, FallocateFlags::empty(), 0, taken) {
-                // The last blocks go to the file's own extent tree. The failed call keeps the rest.
+                // The file's extent tree needs the last blocks, so the call fails. The blocks that
+                // it allocated stay allocated, and the disk is full.
                 Err(Errno::NOSPC) if left == 0 => return Ok(()),
-                // Others have written since it was looked.
+                // Another process has written since the free space was measured: retry.
                 Err(Errno::NOSPC) if free > left => {}
                 taken => return taken.context("cannot fill the disk"),
             }
         }
     }
 
-    /// Gives back what [`Disk::fill`] took.
+    /// Frees the space that [`Disk::fill`] allocated.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the filler file cannot be removed.
     pub fn make_room(&self) -> Result<()> {
         fs::remove_file(self.root.join(BALLAST)).context("cannot make room on the disk")
     }
@@ -125,21 +129,22 @@ impl Disk {
 impl Drop for Disk {
     fn drop(&mut self) {
         if self.mounted {
-            // Lazily: a process that is just ending must not leave a mount behind.
+            // Unmount lazily, so that a process that is still exiting does not leave the disk
+            // mounted.
             drop(Command::new("umount").arg("-l").arg(&self.root).status());
         }
     }
 }
 
-/// Cuts the power of one disk.
+/// A prepared power cut for one disk.
 #[derive(Debug)]
 pub struct Cutter(Child);
 
 impl Cutter {
-    /// Cuts it: nothing that was not durable reaches the disk any more.
+    /// Simulates the power cut: writes that were not yet durable are lost.
     ///
     /// # Errors
-    /// When the file system cannot be shut down.
+    /// Fails if the file system cannot be shut down.
     pub fn cut(mut self) -> Result<()> {
         if let Some(input) = self.0.stdin.as_mut() {
             input.write_all(b"\n").context("cannot tell python3 to cut the power")?;
@@ -152,7 +157,7 @@ impl Cutter {
 
 impl Drop for Cutter {
     fn drop(&mut self) {
-        // It has ended already when it has cut.
+        // Ignore errors: after a cut, the helper process has already exited.
         drop(self.0.kill());
         drop(self.0.wait());
     }

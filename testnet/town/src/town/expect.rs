@@ -9,37 +9,37 @@ use std::fmt::{self, Debug};
 use std::time::{Duration, Instant};
 use thiserror::Error;
 
-/// One expectation.
+/// The result of one named check.
 #[derive(Clone, Debug, Serialize)]
 pub struct Expectation {
-    /// What it is about.
+    /// Description of the check.
     pub name: String,
-    /// What must be.
+    /// The expected value, formatted for display.
     pub expected: String,
-    /// What was.
+    /// The observed value, formatted for display.
     pub seen: String,
-    /// Whether they agree.
+    /// Whether the check passed.
     pub held: bool,
-    /// Both as numbers, where something was measured.
+    /// The numeric value and bound, for a threshold check.
     #[serde(flatten)]
     pub measure: Option<Measure>,
 }
 
-/// Something measured, and the most or the least that it may be.
+/// A measured value and its upper or lower bound.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Measure {
-    /// What was measured.
+    /// The measured value.
     pub measured: u64,
-    /// The most, or the least, that it may be.
+    /// The inclusive upper or lower bound.
     pub limit: u64,
 }
 
-/// Something that the rest builds on did not come: there is no point in going on.
+/// Error for a wait that timed out, so that the run cannot continue. Holds the check's name.
 #[derive(Debug, Error)]
 #[error("not reached: {0}")]
 pub struct NotReached(pub String);
 
-/// All expectations so far.
+/// The checks recorded during a run. A failed check is recorded without panicking.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(transparent)]
 pub struct Expectations {
@@ -47,23 +47,23 @@ pub struct Expectations {
 }
 
 impl Expectations {
-    /// Notes whether two things are equal.
+    /// Records a check that `seen` equals `expected`.
     pub fn equal<T: PartialEq + Debug>(&mut self, name: &str, expected: &T, seen: &T) {
         let held = expected == seen;
         self.note(name, format!("{expected:?}"), format!("{seen:?}"), held);
     }
 
-    /// Notes what was compared elsewhere.
+    /// Records a check that the caller has evaluated. `held` is whether it passed.
     pub fn note(&mut self, name: &str, expected: String, seen: String, held: bool) {
         self.all.push(Expectation { name: name.to_owned(), expected, seen, held, measure: None });
     }
 
-    /// Notes whether something measured is not above a limit.
+    /// Records a check that `measured <= limit`.
     pub fn at_most(&mut self, name: impl Into<String>, measured: u64, limit: u64) {
         self.measured(name.into(), ("at most", measured <= limit), Measure { measured, limit });
     }
 
-    /// Notes whether something measured is not below a limit.
+    /// Records a check that `measured >= limit`.
     pub fn at_least(&mut self, name: impl Into<String>, measured: u64, limit: u64) {
         self.measured(name.into(), ("at least", measured >= limit), Measure { measured, limit });
     }
@@ -74,10 +74,10 @@ impl Expectations {
         self.all.push(Expectation { name, expected, seen, held, measure: Some(measure) });
     }
 
-    /// Looks until what is seen is what is expected, and returns how long that took.
+    /// Polls `look` until it returns `expected`, records the check, and returns the time taken.
     ///
     /// # Errors
-    /// When the deadline passes (noted as not held), looking fails, or a person interrupts.
+    /// Fails on timeout (recorded as a failed check), if `look` fails, or on interruption.
     pub fn wait<T: PartialEq + Debug>(
         &mut self,
         name: &str,
@@ -92,23 +92,23 @@ impl Expectations {
         }
     }
 
-    /// Everything noted.
+    /// Returns all recorded checks.
     pub fn all(&self) -> &[Expectation] {
         &self.all
     }
 
-    /// Whether everything held.
+    /// Returns whether all checks passed.
     pub fn held(&self) -> bool {
         self.all.iter().all(|one| one.held)
     }
 
-    /// Takes over what was noted elsewhere.
+    /// Appends the checks recorded in `other`.
     pub fn extend(&mut self, other: Self) {
         self.all.extend(other.all);
     }
 }
 
-/// What did not hold, and how many did.
+/// Lists the failed checks, followed by a summary line.
 impl fmt::Display for Expectations {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut failed = 0;
@@ -123,11 +123,11 @@ impl fmt::Display for Expectations {
     }
 }
 
-/// Looks until it is enough or the deadline has passed: how long it took (none when it was never
-/// enough), and what was seen last.
+/// Polls `look` until its value satisfies `enough` or the timeout expires. Returns the time taken
+/// (`None` on timeout) and the last value.
 ///
 /// # Errors
-/// When looking fails or a person interrupts.
+/// Fails if `look` fails, or on interruption.
 pub fn wait_until<T>(
     mut look: impl FnMut() -> Result<T>,
     enough: impl Fn(&T) -> bool,

@@ -18,36 +18,38 @@ use std::time::Instant;
 use tempfile::TempDir;
 use tokio_postgres::{Client, Config, NoTls};
 
-/// Where to look for the server's programs first.
+/// Environment variable that overrides the directory of PostgreSQL's server programs.
 const BINARIES: &str = "HUNDI_POSTGRES_BIN";
-/// Where Debian has them, by version.
+/// Debian's PostgreSQL installation root, with one subdirectory per version.
 const DEBIAN: &str = "/usr/lib/postgresql";
-/// Both are needed: development packages bring neither, whatever `pg_config` says.
+/// The required server programs. With only the development packages installed, `pg_config` names a
+/// directory that has neither.
 const PROGRAMS: [&str; 2] = ["initdb", "postgres"];
-/// Who runs the server where the judge is root, the better one first: the server looks its user up.
+/// System users that can run the server when the tests run as root, in order of preference. The
+/// user must exist, because the server looks it up.
 const USERS: [&str; 2] = ["postgres", "nobody"];
-/// The cluster's only user.
+/// The only database role, a superuser.
 const USER: &str = "hundi";
-/// The database that every new cluster has.
+/// The default database, which `initdb` creates.
 const DATABASE: &str = "postgres";
-/// The socket's name, by the port that the server does not listen on.
+/// File name of the Unix socket. It includes the default port, although TCP is disabled.
 const SOCKET: &str = ".s.PGSQL.5432";
-/// Bytes that the path of a socket may have.
+/// Maximum length of a Unix socket path, in bytes.
 const SOCKET_PATH_MAX: usize = 107;
-/// The line of `postmaster.pid` that says how far the server is.
+/// Zero-based index of the status line in `postmaster.pid`.
 const STATUS_LINE: usize = 7;
 
-/// A server that runs, unless it was killed.
+/// A temporary PostgreSQL server, stopped and deleted on drop.
 #[derive(Debug)]
 pub struct Server {
     postmaster: Child,
     postgres: PathBuf,
     user: Option<User>,
-    // Last, so that it is removed when nothing runs in it any more.
+    // Declared last, so that the directory is removed after the server has stopped.
     dir: TempDir,
 }
 
-/// Somebody who is not root.
+/// User and group ids of an unprivileged system user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct User {
     pub(crate) uid: u32,
@@ -55,17 +57,17 @@ pub(crate) struct User {
 }
 
 impl Server {
-    /// Makes a cluster in a new directory, below `dir` or else where temporary files are, and starts
-    /// a server on it.
+    /// Initialises a database cluster in a new directory under `dir` (default: the system's
+    /// temporary directory), and starts a server on it.
     ///
     /// # Errors
-    /// When the machine lacks PostgreSQL (the error names the package), or the server's user cannot
-    /// use the directory.
+    /// Fails if PostgreSQL is not installed (the error names the package), or the server's user
+    /// cannot access the directory.
     pub fn start(dir: Option<&Path>) -> Result<Self> {
         let binaries = server_binaries()?;
         let user = unprivileged()?;
         let mut builder = tempfile::Builder::new();
-        // Whoever may open the socket is the cluster's superuser.
+        // Keep the directory private: anyone who can open the socket is a database superuser.
         let builder = builder.prefix("hundi-pg-").permissions(Permissions::from_mode(0o700));
         let within = dir.map_or_else(std::env::temp_dir, Path::to_path_buf).canonicalize();
         let made = within.and_then(|within| builder.tempdir_in(within));
@@ -85,7 +87,8 @@ impl Server {
         initdb.args(["-D", "data", "-A", "trust", "-U", USER, "--no-locale", "-E", "UTF8", "-N"]);
         let status = initdb.status().context("cannot start initdb")?;
         ensure!(status.success(), "initdb failed: {}", tail(&log(dir.path())));
-        // A setting and no argument, so that a test may have it listen.
+        // Disable TCP in the config file rather than on the command line, so that a test can enable
+        // it.
         let settings =
             OpenOptions::new().append(true).open(dir.path().join("data/postgresql.conf"));
         let written =
@@ -100,50 +103,50 @@ impl Server {
         Ok(server)
     }
 
-    /// Where its socket is.
+    /// Returns the directory that contains the server's Unix socket.
     pub fn dir(&self) -> &Path {
         self.dir.path()
     }
 
-    /// The process id of the process that has started all others of the server.
+    /// Returns the process id of the postmaster, the parent of all server processes.
     pub fn pid(&self) -> u32 {
         self.postmaster.id()
     }
 
-    /// How to reach it.
+    /// Returns the settings for connecting to the server.
     pub fn config(&self) -> Config {
         let mut config = Config::new();
         config.host_path(self.dir()).user(USER).dbname(DATABASE);
         config
     }
 
-    /// A connection, served on the runtime of whoever asks until its client is dropped.
+    /// Opens a connection, which runs on the caller's Tokio runtime until the client is dropped.
     ///
     /// # Errors
-    /// When the server does not answer.
+    /// Fails if the server does not accept the connection.
     pub async fn connect(&self) -> Result<Client> {
         let connected = self.config().connect(NoTls).await;
         let (client, connection) = connected.context("cannot connect to PostgreSQL")?;
-        // How it ends, its client is told with whatever it asks next.
+        // The task's result can be ignored: a lost connection fails the client's next query.
         tokio::spawn(connection);
         Ok(client)
     }
 
-    /// Kills it with SIGKILL, as the kernel does when memory is short. Its other processes notice
-    /// and end a moment later.
+    /// Kills the postmaster with SIGKILL, as the OOM killer would. The other server processes exit
+    /// shortly afterwards.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be killed or reaped.
     pub fn kill(&mut self) -> Result<()> {
         self.postmaster.kill().context("cannot kill PostgreSQL")?;
         self.postmaster.wait().context("cannot wait for PostgreSQL")?;
         Ok(())
     }
 
-    /// Starts it again on what it left, and waits until it has recovered.
+    /// Restarts the server on its existing data, and waits for crash recovery to finish.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the server does not start in time.
     pub fn start_again(&mut self) -> Result<()> {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -151,7 +154,8 @@ impl Server {
             if self.wait_until_ready()? {
                 return Ok(());
             }
-            // It refuses while a process of the one that was killed still lives.
+            // Retry: PostgreSQL refuses to start while a process of the killed server is still
+            // alive.
             if Instant::now() > deadline {
                 bail!("PostgreSQL does not start again: {}", tail(&log(self.dir.path())));
             }
@@ -159,7 +163,7 @@ impl Server {
         }
     }
 
-    /// Whether it came so far as to answer; it has ended otherwise.
+    /// Waits until the server accepts connections. Returns `false` if it exits first.
     fn wait_until_ready(&mut self) -> Result<bool> {
         let deadline = Instant::now() + PATIENCE;
         while !is_ready(&self.dir.path().join("data/postmaster.pid"), self.pid()) {
@@ -174,7 +178,7 @@ impl Server {
         Ok(true)
     }
 
-    /// Has it drop everything and end with all its processes; nobody needs its files any more.
+    /// Stops the server with an immediate shutdown (SIGQUIT), since its data will be deleted.
     fn stop(&mut self) -> Result<()> {
         if self.postmaster.try_wait()?.is_some() {
             return Ok(());
@@ -185,7 +189,8 @@ impl Server {
             if self.postmaster.try_wait()?.is_some() {
                 return Ok(());
             }
-            // Also when a person has interrupted: it is what that waits for.
+            // Sleep instead of calling `pause`, because the shutdown must complete after an
+            // interrupt too.
             std::thread::sleep(crate::town::process::LOOK_EVERY);
         }
         self.kill()
@@ -194,13 +199,13 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // It is gone already otherwise.
+        // Ignore errors, which mean that the server has already exited.
         drop(self.stop());
     }
 }
 
-/// Whether the server with that process id says that it answers. The file that a killed one left
-/// behind names another.
+/// Returns whether `postmaster.pid` reports the server `pid` as ready. A stale file from a killed
+/// server has a different pid.
 fn is_ready(file: &Path, pid: u32) -> bool {
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let mut lines = text.lines().map(str::trim);
@@ -211,18 +216,19 @@ fn spawn(postgres: &Path, user: Option<User>, dir: &Path) -> Result<Child> {
     let mut command = command(postgres, user, dir)?;
     command.arg("-D").arg("data").arg("-k").arg(dir);
     command.args(["-c", "fsync=on"]);
-    // In the cluster's directory instead of the machine's, so that it goes with it.
+    // Keep shared memory in the data directory instead of `/dev/shm`, so that both are deleted
+    // together.
     command.args(["-c", "dynamic_shared_memory_type=mmap"]);
     command.spawn().context("cannot start PostgreSQL")
 }
 
-/// A program of the server's, run by its user in its directory, with its messages in the log.
+/// Builds a command that runs a PostgreSQL program as `user` in `dir`, with its output in the log.
 fn command(program: &Path, user: Option<User>, dir: &Path) -> Result<Command> {
     let open = OpenOptions::new().create(true).append(true).open(log(dir));
     let output: File = open.context("cannot write PostgreSQL's log")?;
     let errors = output.try_clone().context("cannot write PostgreSQL's log")?;
     let mut command = Command::new(program);
-    // None of its settings come from who runs the judge, and neither does an interrupt.
+    // Do not inherit the caller's environment or the terminal's signals.
     command.env_clear().current_dir(dir).process_group(0);
     command.stdin(Stdio::null()).stdout(output).stderr(errors);
     if let Some(User { uid, gid }) = user {
@@ -240,8 +246,8 @@ pub(crate) fn server_binaries() -> Result<PathBuf> {
     find_binaries(std::env::var_os(BINARIES).as_deref())
 }
 
-/// The directory of the server's programs: the one that is named, or else the one that `pg_config`
-/// says, or else Debian's newest.
+/// Returns the directory of the server programs: `named` if given, otherwise the one that
+/// `pg_config` reports, otherwise Debian's newest version.
 fn find_binaries(named: Option<&OsStr>) -> Result<PathBuf> {
     let all = |dir: &PathBuf| PROGRAMS.iter().all(|program| dir.join(program).is_file());
     let found = match named {
@@ -261,7 +267,7 @@ fn configured() -> Option<PathBuf> {
     Some(PathBuf::from(String::from_utf8(output.stdout).ok()?.trim()))
 }
 
-/// What Debian has installed, the newest version first.
+/// Returns the `bin` directories of Debian's PostgreSQL installations, newest version first.
 fn debian() -> Vec<PathBuf> {
     let entries = std::fs::read_dir(DEBIAN).into_iter().flatten().flatten();
     let version = |path: &PathBuf| path.file_name()?.to_str()?.parse::<u32>().ok();
@@ -270,7 +276,7 @@ fn debian() -> Vec<PathBuf> {
     dirs.into_iter().map(|path| path.join("bin")).collect()
 }
 
-/// Whom the server runs as; nobody else where the judge is not root.
+/// Returns the user to run the server as, or `None` if this process is not root.
 pub(crate) fn unprivileged() -> Result<Option<User>> {
     if !geteuid().is_root() {
         return Ok(None);
@@ -287,7 +293,7 @@ fn user_named(users: &str, name: &str) -> Option<User> {
     Some(User { uid: user.get(2)?.parse().ok()?, gid: user.get(3)?.parse().ok()? })
 }
 
-/// That everybody may pass through the directories above this one.
+/// Checks that all users can traverse every ancestor of `dir`.
 pub(crate) fn check_open(dir: &Path) -> Result<()> {
     for above in dir.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()) {
         let mode = above.metadata().with_context(|| format!("{}", above.display()))?.mode();

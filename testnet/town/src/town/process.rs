@@ -16,41 +16,41 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// How often something that is waited for is looked at.
+/// Polling interval of the harness's wait loops.
 pub const LOOK_EVERY: Duration = Duration::from_millis(25);
-/// Bytes of the end of a log that a failure shows.
+/// Number of bytes from the end of a log to include in an error message.
 const LOG_TAIL_BYTES: usize = 1500;
 
-/// Set when a person interrupts: whoever waits gives up at its next look.
+/// Set on interruption. Wait loops fail at their next poll.
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
-/// Has everything that waits give up.
+/// Sets the interrupt flag, which makes the harness's wait loops fail.
 pub fn interrupt() {
     INTERRUPTED.store(true, Ordering::Release);
 }
 
-/// Fails when a person has interrupted.
+/// Checks the interrupt flag.
 ///
 /// # Errors
-/// Then.
+/// Fails if [`interrupt`] has been called.
 pub fn check_interrupted() -> Result<()> {
     if INTERRUPTED.load(Ordering::Acquire) { bail!("interrupted") } else { Ok(()) }
 }
 
-/// Sleeps until the next look.
+/// Sleeps for one polling interval.
 ///
 /// # Errors
-/// When a person has interrupted.
+/// Fails if the run has been interrupted.
 pub fn pause() -> Result<()> {
     check_interrupted()?;
     std::thread::sleep(LOOK_EVERY);
     Ok(())
 }
 
-/// Runs a program to its end and reads the one JSON object that it prints.
+/// Runs `program --dir DIR --json ARGS` to completion, and parses its JSON output.
 ///
 /// # Errors
-/// When it does not start, fails, or prints something else.
+/// Fails if the program does not start, exits with an error or prints unexpected output.
 pub fn run_json<T: DeserializeOwned>(program: &Path, dir: &Path, args: &[&str]) -> Result<T> {
     let mut command = Command::new(program);
     command.arg("--dir").arg(dir).arg("--json").args(args).stdin(Stdio::null());
@@ -63,7 +63,7 @@ pub fn run_json<T: DeserializeOwned>(program: &Path, dir: &Path, args: &[&str]) 
         .with_context(|| format!("{} printed invalid JSON", program.display()))
 }
 
-/// A daemon that runs: a device or a gateway.
+/// A running device or gateway daemon, killed on drop.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
@@ -72,28 +72,29 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts `program` in `dir` and waits until it answers. Its messages are added to `log`.
+    /// Starts `program` on the data directory `dir`, and waits until its API is ready. Its output
+    /// is appended to `log`.
     ///
     /// # Errors
-    /// When it does not start, ends, or does not answer in time.
+    /// Fails if the process does not start, exits, or is not ready in time.
     pub fn start(program: &Path, dir: &Path, log: &Path, args: &[String]) -> Result<Self> {
         Starting::begin(program, dir, log, args)?.finish()
     }
 
-    /// The client of its local API.
+    /// Returns the client for the daemon's local API.
     pub fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Its process id.
+    /// Returns the process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Memory that it has in use, in kilobytes.
+    /// Returns the process's resident set size, in kilobytes.
     ///
     /// # Errors
-    /// When the system does not say.
+    /// Fails if `/proc` does not report it.
     pub fn resident_kb(&self) -> Result<u64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -101,15 +102,15 @@ impl Process {
         Ok(number.context("cannot read memory usage")?.parse()?)
     }
 
-    /// Its log file.
+    /// Returns the path of the process's log file.
     pub fn log(&self) -> &Path {
         &self.log
     }
 
-    /// Asks it to stop and waits; one that does not is killed.
+    /// Sends SIGTERM and waits for the process to exit. Kills it after a timeout.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be signalled or reaped.
     pub fn stop(&mut self) -> Result<()> {
         self.signal(Signal::TERM)?;
         let deadline = Instant::now() + PATIENCE;
@@ -122,42 +123,42 @@ impl Process {
         self.end()
     }
 
-    /// Kills it at once with SIGKILL, as a battery does.
+    /// Kills the process with SIGKILL, to simulate a crash or a flat battery.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be killed or reaped.
     pub fn kill(mut self) -> Result<()> {
         self.end()
     }
 
-    /// Kills it at once as [`Process::kill`] does, and keeps what is known of it.
+    /// Like [`Process::kill`], but does not consume the handle.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be killed or reaped.
     pub fn end(&mut self) -> Result<()> {
         end(&mut self.child)
     }
 
-    /// How it ended, if it has.
+    /// Returns the exit status, or `None` if the process is still running.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the status cannot be read.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         self.child.try_wait().context("cannot read a process's status")
     }
 
-    /// Stops it from running on (SIGSTOP) until [`Process::resume`].
+    /// Suspends the process with SIGSTOP until [`Process::resume`].
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn suspend(&self) -> Result<()> {
         self.signal(Signal::STOP)
     }
 
-    /// Lets it run on (SIGCONT).
+    /// Resumes a suspended process with SIGCONT.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the signal cannot be sent.
     pub fn resume(&self) -> Result<()> {
         self.signal(Signal::CONT)
     }
@@ -166,10 +167,11 @@ impl Process {
         kill_process(Pid::from_child(&self.child), signal).context("cannot signal a process")
     }
 
-    /// Leaves it running for good.
+    /// Detaches the process so that it keeps running, and returns its id.
     pub fn release(self) -> u32 {
         let pid = self.child.id();
-        // Dropping it would kill the process. This program ends soon, and its memory with it.
+        // Dropping the handle would kill the process. The leak is harmless, as this program exits
+        // soon.
         std::mem::forget(self);
         pid
     }
@@ -177,7 +179,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It is gone already otherwise.
+        // Ignore errors, which mean that the process has already exited.
         drop(self.end());
     }
 }
@@ -188,7 +190,7 @@ fn end(child: &mut Child) -> Result<()> {
     Ok(())
 }
 
-/// A daemon that has been started and may not answer yet: many start side by side.
+/// A spawned daemon whose API may not be ready yet. Lets several daemons start in parallel.
 #[derive(Debug)]
 pub struct Starting {
     child: Option<Child>,
@@ -198,18 +200,18 @@ pub struct Starting {
 }
 
 impl Starting {
-    /// Starts `program run` in `dir`.
+    /// Spawns `program --dir DIR run ARGS` without waiting for it.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the log cannot be opened or the process cannot be spawned.
     pub fn begin(program: &Path, dir: &Path, log: &Path, args: &[String]) -> Result<Self> {
         let open = || OpenOptions::new().create(true).append(true).open(log);
         let file: File = open().with_context(|| format!("cannot write {}", log.display()))?;
         let errors = file.try_clone().context("cannot write a log")?;
         let mut command = Command::new(program);
         command.arg("--dir").arg(dir).arg("run").args(args);
-        // A group of its own: an interrupt from the terminal is for this program, which then stops
-        // its children in order, or leaves them running.
+        // Use a separate process group, so that Ctrl-C reaches only this program, which then stops
+        // its children in order or leaves them running.
         command.stdin(Stdio::null()).stdout(file).stderr(errors).process_group(0);
         let child = command.spawn();
         let child = child.with_context(|| format!("cannot start {}", program.display()))?;
@@ -217,10 +219,10 @@ impl Starting {
         Ok(Self { child: Some(child), dir: dir.to_owned(), log: log.to_owned(), deadline })
     }
 
-    /// Waits until it answers.
+    /// Waits until the daemon's API is ready.
     ///
     /// # Errors
-    /// When it ends or does not answer in time.
+    /// Fails if the daemon exits or is not ready in time.
     pub fn finish(mut self) -> Result<Process> {
         let Some(child) = &mut self.child else { bail!("started already") };
         let client = loop {
@@ -243,30 +245,32 @@ impl Starting {
 impl Drop for Starting {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
-            // It is gone already otherwise.
+            // Ignore errors, which mean that the process has already exited.
             drop(end(child));
         }
     }
 }
 
-/// The client of the process, once it has announced itself: a file left behind names another one.
+/// Returns an API client once process `pid` has written its API address file. A stale file has a
+/// different pid and is ignored.
 fn find_client(dir: &Path, pid: u32) -> Option<Client> {
     let home = Home::open(dir).ok()?;
     let (file, _) = home.find_api().ok()?;
     (file.pid == pid).then(|| Client::find(&home).ok()).flatten()
 }
 
-/// The last lines of a log.
+/// Returns the end of a log file, for error messages.
 pub fn tail(log: &Path) -> String {
     let bytes = std::fs::read(log).unwrap_or_default();
     let from = bytes.len().saturating_sub(LOG_TAIL_BYTES);
     String::from_utf8_lossy(&bytes[from..]).trim().to_owned()
 }
 
-/// Where a daemon listens for other nodes. It answers before it listens, so this waits.
+/// Returns a daemon's first peer-to-peer listen address. Polls, because the API is ready before
+/// that listener is.
 ///
 /// # Errors
-/// When it does not listen in time or does not answer.
+/// Fails if the daemon does not listen in time or the status request fails.
 pub fn first_listening(client: &Client) -> Result<SocketAddr> {
     let deadline = Instant::now() + PATIENCE;
     loop {

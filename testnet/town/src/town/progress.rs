@@ -2,22 +2,22 @@
 
 use std::time::Instant;
 
-/// Says on standard error how far something has come, and since when it runs.
+/// Prints progress messages to standard error, prefixed with the elapsed time.
 #[derive(Debug)]
 pub struct Progress(Instant);
 
 impl Progress {
-    /// Counts from `start`.
+    /// Creates a printer that measures elapsed time from `start`.
     pub fn new(start: Instant) -> Self {
         Self(start)
     }
 
-    /// Milliseconds since then.
+    /// Returns the elapsed time, in milliseconds.
     pub fn elapsed_ms(&self) -> u64 {
         u64::try_from(self.0.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// Says a line.
+    /// Prints one progress line.
     pub fn say(&self, line: &str) {
         let elapsed = self.0.elapsed();
         eprintln!("[{:>3}.{} s] {line}", elapsed.as_secs(), elapsed.subsec_millis() / 100);

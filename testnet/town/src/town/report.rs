@@ -4,28 +4,28 @@ use super::expect::Expectations;
 use serde_json::{Value, json};
 use std::fmt::{self, Display};
 
-/// A run's result. Displayed, it is for people.
+/// The results of a run. `Display` renders them as text tables.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
-    /// One object. What is neither a list nor an object in it is shown above the tables.
+    /// The results as a JSON object. Its scalar fields are printed above the tables.
     pub facts: Value,
-    /// What people are shown besides.
+    /// Tables for the text and Markdown output.
     pub tables: Vec<Table>,
-    /// What had to hold.
+    /// The checks made during the run.
     pub expectations: Expectations,
-    /// Curves as SVG; nothing where there are none.
+    /// A plot in SVG format, or empty if there is none.
     pub plot: String,
-    /// How long it took.
+    /// Duration of the run, in milliseconds.
     pub elapsed_ms: u64,
 }
 
 impl Report {
-    /// Whether everything held.
+    /// Returns whether all checks passed.
     pub fn held(&self) -> bool {
         self.expectations.held()
     }
 
-    /// One object for programs.
+    /// Returns the results, checks and duration as one JSON object.
     pub fn to_json(&self) -> Value {
         let mut all = self.facts.clone();
         all["ok"] = json!(self.held());
@@ -34,14 +34,14 @@ impl Report {
         all
     }
 
-    /// The tables for a page of documentation, below the curves if they are in a file beside it.
+    /// Renders the report as Markdown. `plot` is the path of an image to show above the tables.
     pub fn to_markdown(&self, plot: Option<&str>) -> String {
         let picture = plot.map(|file| format!("![The curves of this run]({file})\n\n"));
         let tables = self.shown().iter().map(Table::to_markdown).collect::<Vec<_>>().join("\n");
         format!("{}{tables}\n{}\n", picture.unwrap_or_default(), self.verdict())
     }
 
-    /// The tables, and before them one of what is in none.
+    /// Returns the non-empty tables, starting with one for the scalar result fields.
     fn shown(&self) -> Vec<Table> {
         let alone = Table::of_fields("", &self.facts);
         [alone].into_iter().chain(self.tables.clone()).filter(|it| !it.rows.is_empty()).collect()
@@ -63,7 +63,7 @@ impl Display for Report {
     }
 }
 
-/// Rows below the names of their columns.
+/// A text table with a title and column headers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Table {
     title: String,
@@ -72,21 +72,22 @@ pub struct Table {
 }
 
 impl Table {
-    /// A table without rows. Where columns need no name, theirs are empty.
+    /// Creates an empty table. Use empty column names for a table without a header row.
     pub fn new(title: &str, columns: &[&str]) -> Self {
         let columns = columns.iter().map(|name| (*name).to_owned()).collect();
         Self { title: title.to_owned(), columns, rows: Vec::new() }
     }
 
-    /// Adds a row, of as many cells as there are columns.
+    /// Appends a row, which must have one cell per column.
     #[must_use]
     pub fn row(mut self, cells: &[&dyn Display]) -> Self {
         self.rows.push(cells.iter().map(ToString::to_string).collect());
         self
     }
 
-    /// A row for each element of a list of facts, or for one object. A column is the path of a fact in it, such as
-    /// `payment/p50_ms/2`, and has its name, or what follows ` as `.
+    /// Builds a table with a row per element of a JSON array, or one row for an object. Each column
+    /// is a path into the element, such as `payment/p50_ms/2`, optionally followed by ` as ` and a
+    /// header.
     pub fn of_list(title: &str, list: &Value, columns: &[&str]) -> Self {
         let named = |column: &&str| match column.split_once(" as ") {
             Some((path, name)) => (path.to_owned(), name.to_owned()),
@@ -105,7 +106,7 @@ impl Table {
         Self { title: title.to_owned(), columns: names, rows }
     }
 
-    /// A row for each fact of an object that is neither a list nor an object itself.
+    /// Builds a table with a name and value row for each scalar field of a JSON object.
     pub fn of_fields(title: &str, object: &Value) -> Self {
         let fields = object.as_object().into_iter().flatten();
         let alone = fields.filter(|(_, value)| !value.is_object() && !value.is_array());
@@ -113,7 +114,7 @@ impl Table {
         Self { title: title.to_owned(), columns: vec![String::new(); 2], rows }
     }
 
-    /// One line below the other.
+    /// Builds a single-column table with one row per line.
     pub fn of_lines(title: &str, lines: &[String]) -> Self {
         lines.iter().fold(Self::new(title, &[""]), |table, line| table.row(&[line]))
     }
@@ -127,7 +128,7 @@ impl Table {
     }
 }
 
-/// With columns below each other: words on the left, numbers on the right.
+/// Renders aligned columns: text is left-aligned and numbers are right-aligned.
 impl Display for Table {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.title.is_empty() {
@@ -153,12 +154,12 @@ fn is_number(cell: &str) -> bool {
     cell.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte))
 }
 
-/// The name of a fact, for people.
+/// Converts a JSON field name or path to a label, replacing `_` and `/` with spaces.
 fn words(name: &str) -> String {
     name.replace(['_', '/'], " ")
 }
 
-/// A fact in as few letters as people need: of a hash, the first ones.
+/// Formats a JSON value for a table cell. Hashes are shortened to 12 characters.
 fn cell(fact: Option<&Value>) -> String {
     let is_hash = |text: &str| text.len() == 64 && text.bytes().all(|it| it.is_ascii_hexdigit());
     match fact {

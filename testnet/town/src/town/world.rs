@@ -1,5 +1,5 @@
-//! Local cluster of one gateway and several devices. Only nodes at the same place can connect;
-//! moving a node updates the reach lists at run time.
+//! Local cluster of one gateway and several devices. Only nodes at the same [`Place`] can connect;
+//! moving a node updates every node's peer allowlist at run time.
 
 use crate::town::answers::{Account, Balance, History, Identity, Intake, Status};
 use crate::town::paths::Binaries;
@@ -14,70 +14,70 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// What everybody pays in.
+/// The currency of all accounts in the cluster.
 pub const CURRENCY: &str = "INR";
 
-/// Where somebody is.
+/// A node's simulated location, which determines the peers that it can connect to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
-    /// Everybody who is here reaches each other.
+    /// A named location. All nodes at the same location can connect to each other.
     At(&'static str),
-    /// Reaches nobody.
+    /// Isolated from all other nodes.
     Nowhere,
 }
 
-/// A device and whose it is.
+/// A customer's device in the cluster.
 #[derive(Debug)]
 pub struct Device {
-    /// For people.
+    /// Display name of the device's owner.
     pub name: String,
-    /// Its directory.
+    /// The device's data directory.
     pub dir: PathBuf,
-    /// Its keys.
+    /// The device's public keys.
     pub identity: Identity,
-    /// Where it listens.
+    /// The device's peer-to-peer listen address.
     pub address: SocketAddr,
-    /// Where it is.
+    /// The device's simulated location.
     pub place: Place,
-    /// Its daemon; none while it is off.
+    /// The daemon process, or `None` while the device is off.
     process: Option<Process>,
 }
 
 impl Device {
-    /// The client of its daemon.
+    /// Returns the client for the device's local API.
     ///
     /// # Errors
-    /// When it is off.
+    /// Fails if the device is off.
     pub fn client(&self) -> Result<&Client> {
         let process = self.process.as_ref();
         Ok(process.with_context(|| format!("{}'s device is off", self.name))?.client())
     }
 
-    /// Its process, to be rough with; none while it is off.
+    /// Returns the daemon process for fault injection, or `None` while the device is off.
     pub fn process(&mut self) -> Option<&mut Process> {
         self.process.as_mut()
     }
 
-    /// Its status.
+    /// Fetches the device's node status.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// Fails if the device is off or the request fails.
     pub fn status(&self) -> Result<Status> {
         self.ask("/v1/status")
     }
 
-    /// Its history.
+    /// Fetches the device's payment history.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// Fails if the device is off or the request fails.
     pub fn history(&self) -> Result<History> {
         self.ask("/v1/history")
     }
 
-    /// Its balance.
+    /// Fetches the device's offline balance.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// Fails if the device is off or the request fails.
     pub fn balance(&self) -> Result<Balance> {
         self.ask("/v1/balance")
     }
@@ -87,57 +87,58 @@ impl Device {
     }
 }
 
-/// The gateway.
+/// The bank's gateway in the cluster.
 #[derive(Debug)]
 pub struct Gateway {
-    /// Its directory.
+    /// The gateway's data directory.
     pub dir: PathBuf,
-    /// Where it listens for nodes.
+    /// The gateway's peer-to-peer listen address.
     pub address: SocketAddr,
-    /// Where it is.
+    /// The gateway's simulated location.
     pub place: Place,
     process: Process,
 }
 
 impl Gateway {
-    /// The client of its API.
+    /// Returns the client for the gateway's admin API.
     pub fn client(&self) -> &Client {
         self.process.client()
     }
 
-    /// The process, to be rough with.
+    /// Returns the gateway process, for fault injection.
     pub fn process(&mut self) -> &mut Process {
         &mut self.process
     }
 
-    /// Its status as a node.
+    /// Fetches the gateway's mesh node status.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// Fails if the request fails.
     pub fn status(&self) -> Result<Status> {
         self.client().get("/v1/status").context("cannot get the gateway's status")
     }
 
-    /// What the bank has taken and decided.
+    /// Fetches the bank's counts of received and decided payments.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// Fails if the request fails.
     pub fn intake(&self) -> Result<Intake> {
         self.client().get("/v1/status").context("cannot get the gateway's status")
     }
 
-    /// Opens an account, puts money in, and grants a device part of it. Returns the account.
+    /// Opens and funds an account, and issues `device` an offline spending grant of `limit_minor`.
+    /// Returns the account id.
     ///
     /// # Errors
-    /// When the bank refuses.
+    /// Fails if the bank rejects a request.
     pub fn enrol(&self, device: &Device, fund_minor: u64, limit_minor: u64) -> Result<String> {
         self.enrol_on(device, fund_minor, &json!({ "limit_minor": limit_minor }))
     }
 
-    /// The same with terms of a grant, as the bank's API takes them.
+    /// Like [`Gateway::enrol`], with the grant's `terms` given as fields of `POST /v1/grants`.
     ///
     /// # Errors
-    /// When the bank refuses.
+    /// Fails if the bank rejects a request.
     pub fn enrol_on(&self, device: &Device, fund_minor: u64, terms: &Value) -> Result<String> {
         let client = self.client();
         let body = json!({ "name": device.name, "currency": CURRENCY });
@@ -153,25 +154,25 @@ impl Gateway {
         Ok(account)
     }
 
-    /// An account.
+    /// Fetches an account's balances.
     ///
     /// # Errors
-    /// When the bank does not know it.
+    /// Fails if the account does not exist or the request fails.
     pub fn account(&self, account: &str) -> Result<Account> {
         Ok(self.client().get(&format!("/v1/accounts/{account}"))?)
     }
 }
 
-/// Everybody.
+/// A running local cluster: one gateway and its customers' devices.
 #[derive(Debug)]
 pub struct World {
     dir: PathBuf,
     binaries: Binaries,
-    /// What every device is started with besides.
+    /// Extra command-line arguments for every device.
     device_args: Vec<String>,
     /// The bank's gateway.
     pub gateway: Gateway,
-    /// All devices.
+    /// The devices in creation order. Methods identify a device by its index here.
     pub devices: Vec<Device>,
 }
 
@@ -181,15 +182,16 @@ struct Genesis {
 }
 
 impl World {
-    /// Makes a bank and devices of these names in `dir`, and starts them all. Everybody is nowhere.
+    /// Initialises and starts a gateway and one device per name, under `dir`. All nodes start
+    /// isolated.
     ///
     /// # Errors
-    /// When a program does not do its part.
+    /// Fails if a node cannot be initialised or started.
     pub fn start(dir: &Path, binaries: Binaries, names: &[String]) -> Result<Self> {
         Self::start_with(dir, binaries, names, &[])
     }
 
-    /// The same with more arguments for every device.
+    /// Like [`World::start`], with extra command-line arguments for every device.
     ///
     /// # Errors
     /// See [`World::start`].
@@ -232,10 +234,11 @@ impl World {
         Ok(Self { dir, binaries, device_args, gateway, devices })
     }
 
-    /// Puts devices (and the gateway, if told) somewhere, and tells everybody whom it reaches now.
+    /// Moves devices, and optionally the gateway, then sends every running node its new peer
+    /// allowlist.
     ///
     /// # Errors
-    /// When a program does not take its list.
+    /// Fails if a node does not accept its allowlist.
     pub fn place(&mut self, moves: &[(usize, Place)], gateway: Option<Place>) -> Result<()> {
         for (device, place) in moves {
             self.devices[*device].place = *place;
@@ -255,7 +258,7 @@ impl World {
         Ok(())
     }
 
-    /// Whom somebody at a place reaches.
+    /// Returns the addresses of the nodes at `place`, excluding `own` and devices that are off.
     fn reached(&self, place: Place, own: SocketAddr) -> Vec<SocketAddr> {
         let on = self.devices.iter().filter(|device| device.process.is_some());
         let everybody = on.map(|device| (device.place, device.address));
@@ -265,10 +268,10 @@ impl World {
         here.map(|(_, address)| address).collect()
     }
 
-    /// As [`World::place`], while the gateway is off.
+    /// Like [`World::place`], but updates only the devices. For use while the gateway is stopped.
     ///
     /// # Errors
-    /// When a device does not take its list.
+    /// Fails if a device does not accept its allowlist.
     pub fn place_devices(&mut self, moves: &[(usize, Place)]) -> Result<()> {
         for (device, place) in moves {
             self.devices[*device].place = *place;
@@ -276,26 +279,27 @@ impl World {
         self.tell_devices()
     }
 
-    /// Turns a device off, in order.
+    /// Shuts a device down gracefully.
     ///
     /// # Errors
-    /// When it does not stop.
+    /// Fails if the process cannot be stopped.
     pub fn turn_off(&mut self, device: usize) -> Result<()> {
         self.devices[device].process.take().map_or(Ok(()), |mut process| process.stop())
     }
 
-    /// Kills a device's daemon with SIGKILL, as an empty battery does.
+    /// Kills a device's daemon with SIGKILL, to simulate a flat battery.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// Fails if the process cannot be killed.
     pub fn kill(&mut self, device: usize) -> Result<()> {
         self.devices[device].process.take().map_or(Ok(()), Process::kill)
     }
 
-    /// Turns a device on again, where it listened before. It reaches nobody until it is placed.
+    /// Restarts a device on its previous address. It stays isolated until moved with
+    /// [`World::place`].
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the device does not start.
     pub fn turn_on(&mut self, device: usize) -> Result<()> {
         let Device { name, dir, address, .. } = &self.devices[device];
         let log = log(&self.dir, &label(device, name));
@@ -306,11 +310,10 @@ impl World {
         Ok(())
     }
 
-    /// Starts the gateway again, where it listened before, after its process has ended or been
-    /// killed.
+    /// Restarts the gateway on its previous address, after it has exited or been killed.
     ///
     /// # Errors
-    /// When it does not start.
+    /// Fails if the gateway does not start.
     pub fn turn_on_gateway(&mut self) -> Result<()> {
         let Gateway { dir, address, process, .. } = &mut self.gateway;
         process.end()?;
@@ -319,20 +322,20 @@ impl World {
         Ok(())
     }
 
-    /// Turns everybody off in order, the gateway last.
+    /// Shuts down all devices gracefully, then the gateway.
     ///
     /// # Errors
-    /// When one does not stop.
+    /// Fails if a process cannot be stopped.
     pub fn turn_everybody_off(&mut self) -> Result<()> {
         (0..self.devices.len()).try_for_each(|device| self.turn_off(device))?;
         self.gateway.process.stop()
     }
 
-    /// Copies the directory of a device that is off, keys and all, and turns the copy on: two
-    /// devices with one key. Returns the number of the clone.
+    /// Copies a stopped device's directory, including its keys, and starts the copy as a new
+    /// device. Returns the clone's index.
     ///
     /// # Errors
-    /// When it cannot be copied or does not start.
+    /// Fails if the directory cannot be copied or the clone does not start.
     pub fn clone_device(&mut self, device: usize, name: &str) -> Result<usize> {
         let number = self.devices.len();
         let label = label(number, name);
@@ -355,27 +358,28 @@ impl World {
         Ok(number)
     }
 
-    /// Where the programs are: the device's and the gateway's.
+    /// Returns the paths of the device and gateway binaries, in that order.
     pub fn programs(&self) -> (PathBuf, PathBuf) {
         (self.binaries.hundi.clone(), self.binaries.gateway.clone())
     }
 
-    /// Leaves everything running; returns the process ids.
+    /// Detaches all processes so that they keep running, and returns their ids.
     pub fn release(self) -> Vec<u32> {
         let processes = self.devices.into_iter().filter_map(|device| device.process);
         processes.chain([self.gateway.process]).map(Process::release).collect()
     }
 }
 
-/// No mDNS, loopback only, nobody in reach.
+/// Returns the `run` arguments for an isolated node: no mDNS and an empty peer allowlist. `listen`
+/// defaults to a free loopback address.
 pub fn run_args(listen: Option<SocketAddr>) -> Vec<String> {
     let listen = listen.unwrap_or_else(own_address);
     let args = ["--listen", &listen.to_string(), "--no-mdns", "--reach", "none"];
     args.map(str::to_owned).to_vec()
 }
 
-/// Where a program listens, and listens again after it was off. The system gives none of these ports to
-/// whoever asks for any, so nobody takes it meanwhile.
+/// Returns a free loopback address that a node can reuse after a restart. The port is below the
+/// ephemeral range, so the OS does not assign it to another socket in the meantime.
 pub fn own_address() -> SocketAddr {
     const PORTS: u32 = 12_000;
     static NEXT: AtomicU32 = AtomicU32::new(0);
@@ -393,7 +397,7 @@ fn log(dir: &Path, label: &str) -> PathBuf {
     dir.join("logs").join(format!("{label}.log"))
 }
 
-/// A directory's name: number and first word, in lower case.
+/// Returns a device's directory and log name, such as `01-asha`.
 fn label(at: usize, name: &str) -> String {
     let word = name.split_whitespace().next().unwrap_or("device").to_lowercase();
     format!("{:02}-{word}", at + 1)
@@ -404,10 +408,10 @@ fn make_dir(dir: &Path) -> Result<()> {
     made.with_context(|| format!("cannot create {}", dir.display()))
 }
 
-/// Copies a directory with the modes of its files.
+/// Copies a directory recursively, preserving file permissions.
 ///
 /// # Errors
-/// When something cannot be read or written.
+/// Fails on any I/O error.
 pub fn copy_dir(from: &Path, to: &Path) -> Result<()> {
     make_dir(to)?;
     let entries = fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))?;

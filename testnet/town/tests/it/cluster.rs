@@ -1,4 +1,4 @@
-//! `cluster` as a user runs it. The drill is a check of the `failover` suite.
+//! End-to-end tests of the `cluster` command. The `failover` suite runs the drill separately.
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;

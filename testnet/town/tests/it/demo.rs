@@ -1,5 +1,4 @@
-//! The demo's command, as a program uses it: one JSON object, and an exit status that says whether
-//! every expectation held.
+//! End-to-end tests of the `demo` command's JSON report and exit codes.
 
 use serde_json::Value;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! Tests of what people watch, as they type it.
+//! End-to-end tests of the `cluster`, `demo` and `try` commands.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod cluster;

@@ -1,4 +1,4 @@
-//! `try` as a process: it stops on every signal that asks it to, and leaves nothing behind.
+//! Tests that the playground (`try`) exits cleanly on SIGTERM, SIGINT and SIGHUP.
 
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{BufRead, BufReader};

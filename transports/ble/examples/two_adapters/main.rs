@@ -1,8 +1,9 @@
-//! What the driver is worth beside BlueZ without it, on two adapters of one machine, real or virtual.
-//! `hundi-testnet ble` runs it in its emulated machine.
+//! Benchmark of the Bluetooth transport against plain BlueZ, on two real or virtual adapters of one
+//! machine. `hundi-testnet ble` runs it in its emulated machine.
 //!
-//! `two_adapters goodput` and `two_adapters floor TIMES` measure and print JSON. Adapters are `hci0` and `hci1`, or those
-//! of `HUNDI_ADAPTERS` (`hci0,hci1`).
+//! `two_adapters goodput` measures throughput and `two_adapters floor TIMES` measures baseline
+//! latency. Both print JSON. The adapters are `hci0` and `hci1` unless `HUNDI_ADAPTERS` names two
+//! others, separated by a comma.
 
 mod node;
 mod puppet;
@@ -16,10 +17,10 @@ use serde_json::{Value, json};
 
 use node::Node;
 
-/// How often what is compared is sent.
+/// Number of transfers per measurement.
 const ROUNDS: usize = 3;
 
-/// What is sent each time, in messages.
+/// Number of messages per transfer.
 const MESSAGES: usize = 50;
 const MESSAGE_BYTES: usize = 4_000;
 
@@ -41,8 +42,8 @@ async fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// 200 kB over each bearer, by BlueZ alone and by the driver, from central to peripheral: the median of
-/// some rounds each.
+/// Measures the median throughput of 200 kB transfers from central to peripheral, over GATT and
+/// L2CAP, with plain BlueZ and with the driver.
 async fn goodput(adapters: [&str; 2]) -> anyhow::Result<Value> {
     let bytes = MESSAGES * MESSAGE_BYTES;
     let mut figures = serde_json::Map::new();
@@ -66,7 +67,7 @@ async fn goodput(adapters: [&str; 2]) -> anyhow::Result<Value> {
     Ok(figures.into())
 }
 
-/// What the driver sends in a second from the central to the peripheral.
+/// Returns the driver's median throughput from central to peripheral, in bytes per second.
 async fn driven([left, right]: [&str; 2], channels: bool) -> anyhow::Result<u128> {
     let mut left = Node::start(left, channels, 1).await?;
     let mut right = Node::start(right, channels, 2).await?;
@@ -88,7 +89,7 @@ async fn driven([left, right]: [&str; 2], channels: bool) -> anyhow::Result<u128
     Ok(median(rates))
 }
 
-/// Sends 200 kB in messages; how long until the last has arrived.
+/// Sends 200 kB as messages and returns the time until the last one arrives.
 async fn send_all(from: &Node, link: LinkId, to: &mut Node) -> anyhow::Result<Duration> {
     let began = Instant::now();
     let handle = from.handle.clone();
@@ -109,7 +110,7 @@ fn message(number: usize) -> Vec<u8> {
     (0..MESSAGE_BYTES).map(|at| (at * 31 + number) as u8).collect()
 }
 
-/// Bytes in a second.
+/// Returns the throughput in bytes per second.
 fn rate(bytes: usize, took: Duration) -> u128 {
     bytes as u128 * 1_000 / took.as_millis().max(1)
 }
@@ -119,7 +120,7 @@ fn median(mut values: Vec<u128>) -> u128 {
     values.get(values.len() / 2).copied().unwrap_or_default()
 }
 
-/// What connecting with a device that was seen and one value there and back take without us.
+/// Measures the time that plain BlueZ needs to connect to a known device and echo one value.
 async fn floor(adapters: [&str; 2], times: usize) -> anyhow::Result<Value> {
     let gatt = raw::echoes(adapters, times).await.context("over GATT")?;
     let l2cap = raw::channel_echoes(adapters, times).await.context("over a channel")?;

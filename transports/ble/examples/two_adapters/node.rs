@@ -1,4 +1,4 @@
-//! A node of the program: a driver on one adapter, and what it tells.
+//! Benchmark node: the Bluetooth driver on one adapter, with methods that wait for its events.
 
 use std::time::Duration;
 
@@ -7,17 +7,17 @@ use hundi_transport_ble::{Config, Event, Events, Handle, start};
 use hundi_transports::link::{LinkEvent, LinkId};
 use tokio::time::timeout;
 
-/// How long anything may take: an emulated machine is slow, and a wait of the mesh is 24 s.
+/// Timeout of every wait. An emulated machine is slow, and mesh scans start 24 s apart.
 pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 
-/// A driver on one adapter.
+/// A running Bluetooth driver and its event stream.
 pub(crate) struct Node {
     pub(crate) handle: Handle,
     events: Events,
 }
 
 impl Node {
-    /// Starts a driver and waits until it has its adapter.
+    /// Starts a driver and waits until its adapter is ready.
     pub(crate) async fn start(adapter: &str, channels: bool, held: u8) -> anyhow::Result<Self> {
         let adapter = Some(adapter.to_owned());
         let config = Config { adapter, channels, ..Config::new(b"two adapters") };
@@ -28,7 +28,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Waits until a link is up; says whether it was this end that connected.
+    /// Waits for a link to come up. Returns its id and whether this node initiated it.
     pub(crate) async fn link(&mut self) -> anyhow::Result<(LinkId, bool)> {
         let is_up = |event: &Event| matches!(event, Event::Link(LinkEvent::Up(_)));
         match self.until("a link", is_up).await? {
@@ -37,13 +37,13 @@ impl Node {
         }
     }
 
-    /// Waits until a link has ended.
+    /// Waits until a link goes down.
     pub(crate) async fn down(&mut self) -> anyhow::Result<()> {
         let is_down = |event: &Event| matches!(event, Event::Link(LinkEvent::Down { .. }));
         self.until("the end of a link", is_down).await.map(drop)
     }
 
-    /// Waits for a message, which no end of a link may come before.
+    /// Waits for the next message. Fails if a link goes down first.
     pub(crate) async fn message(&mut self) -> anyhow::Result<Vec<u8>> {
         let counts = |event: &Event| {
             matches!(event, Event::Link(LinkEvent::Message { .. } | LinkEvent::Down { .. }))
@@ -54,7 +54,7 @@ impl Node {
         }
     }
 
-    /// Stops the driver and waits until it has ended.
+    /// Stops the driver and waits for it to exit.
     pub(crate) async fn stop(mut self) {
         self.handle.stop().await;
         while let Ok(Some(_)) = timeout(WITHIN, self.events.next()).await {}

@@ -1,4 +1,5 @@
-//! A device that is no node: it has the service of `docs/protocol/ble.md` or uses it, by BlueZ's calls alone.
+//! Baseline device that serves or uses the GATT service of `docs/protocol/ble.md` with plain BlueZ
+//! calls, bypassing the driver.
 
 use std::time::{Duration, Instant};
 
@@ -19,13 +20,13 @@ use tokio::time::{sleep, timeout};
 
 use crate::node::WITHIN;
 
-/// How long a scan is given before it begins anew: BlueZ tells of a device once.
+/// Duration of a scan before it is restarted, because BlueZ reports each device only once.
 const SCAN: Duration = Duration::from_secs(2);
 
-/// How long its end is given before it is looked for again.
+/// Poll interval while waiting for the previous scan to stop.
 const SCAN_ENDS: Duration = Duration::from_millis(50);
 
-/// A puppet on one adapter.
+/// An adapter that is controlled with plain BlueZ calls.
 pub(crate) struct Puppet {
     pub(crate) adapter: Adapter,
 }
@@ -39,12 +40,12 @@ impl Puppet {
         Ok(Puppet { adapter })
     }
 
-    /// Looks for whoever shows this session. A scan that starts is never given up: BlueZ may count it
-    /// as running, and then refuses every further one.
+    /// Scans for the device that advertises `session`. Never cancels a scan while it is starting:
+    /// BlueZ may count it as running and refuse all later scans.
     pub(crate) async fn find(&self, session: [u8; 16], within: Duration) -> anyhow::Result<Device> {
         let began = Instant::now();
         while began.elapsed() < within {
-            // One that has not ended yet would be taken for the next.
+            // A scan that is still stopping would be mistaken for the new one.
             if self.adapter.is_discovering().await? {
                 sleep(SCAN_ENDS).await;
                 continue;
@@ -67,7 +68,7 @@ impl Puppet {
         bail!("the session is not found within {} s", within.as_secs());
     }
 
-    /// The device, if it is in reach and advertises the session under an address of its own.
+    /// Returns the device if it is in range and advertises `session` from a public address.
     async fn shows(&self, address: Address, session: [u8; 16]) -> Option<Device> {
         let device = self.adapter.device(address).ok()?;
         let uuids = device.uuids().await.ok()??;
@@ -76,7 +77,7 @@ impl Puppet {
         (seen && uuids.contains(&Uuid::from_bytes(session))).then_some(device)
     }
 
-    /// Connects and uses the service.
+    /// Connects to the device and opens the service's write and notify characteristics.
     pub(crate) async fn use_service(&self, device: Device) -> anyhow::Result<Values> {
         let connecting = async {
             device.connect().await?;
@@ -101,16 +102,16 @@ impl Puppet {
         timeout(WITHIN, connecting).await.context("not connected")?
     }
 
-    /// Forgets every device: of one whose services it remembers BlueZ does not tell what it
-    /// advertises.
+    /// Removes all devices from BlueZ's cache. BlueZ does not report the advertisements of a device
+    /// whose services it has cached.
     pub(crate) async fn forget_all(&self) {
         for address in self.adapter.device_addresses().await.unwrap_or_default() {
-            // It may be forgotten already.
+            // The device may have been removed already.
             let _ = self.adapter.remove_device(address).await;
         }
     }
 
-    /// Opens a channel with whoever has this address.
+    /// Opens an L2CAP channel to the given address.
     pub(crate) async fn channel(&self, there: Address, psm: u16) -> anyhow::Result<SeqPacket> {
         let here = self.adapter.address().await?;
         let kind = self.adapter.address_type().await?;
@@ -121,7 +122,7 @@ impl Puppet {
     }
 }
 
-/// The service of `docs/protocol/ble.md`.
+/// Builds the GATT service that `docs/protocol/ble.md` specifies.
 pub(crate) fn application(
     written: mpsc::Sender<Vec<u8>>,
     subscribed: mpsc::Sender<CharacteristicNotifier>,
@@ -134,7 +135,7 @@ pub(crate) fn application(
     let method = CharacteristicNotifyMethod::Fun(Box::new(move |notifier| {
         let subscribed = subscribed.clone();
         async move {
-            // Nobody listens once it has gone.
+            // Sending fails only if the receiver was dropped.
             let _ = subscribed.send(notifier).await;
         }
         .boxed()
@@ -157,7 +158,7 @@ pub(crate) fn application(
     Application { services: vec![service], ..Default::default() }
 }
 
-/// A connection over GATT.
+/// A GATT client connection.
 pub(crate) struct Values {
     device: Device,
     reader: CharacteristicReader,
@@ -165,19 +166,19 @@ pub(crate) struct Values {
 }
 
 impl Values {
-    /// Writes a value; one that BlueZ does not take any more is lost.
+    /// Writes a value. Write errors are ignored, so the value may be lost.
     pub(crate) async fn write(&self, bytes: Vec<u8>) {
         let _ = self.writer.send(&bytes).await;
     }
 
-    /// The next notification.
+    /// Waits for the next notification.
     pub(crate) async fn read(&self) -> anyhow::Result<Vec<u8>> {
         let value = timeout(WITHIN, self.reader.recv()).await.context("no notification")??;
         ensure!(!value.is_empty(), "the connection has ended");
         Ok(value)
     }
 
-    /// Ends the connection.
+    /// Disconnects from the device.
     pub(crate) async fn leave(self) -> anyhow::Result<()> {
         let Values { device, reader, writer } = self;
         drop((reader, writer));

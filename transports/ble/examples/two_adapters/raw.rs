@@ -1,5 +1,5 @@
-//! What a link is worth without this driver: the same adapters and the same calls of BlueZ, and
-//! nothing of ours in between. What the driver reaches is judged beside it.
+//! Baseline measurements with plain BlueZ: the same adapters and calls as the driver, but none of
+//! its protocol. The driver's results are compared with these.
 
 use std::time::{Duration, Instant};
 
@@ -14,34 +14,34 @@ use tokio::time::{sleep, timeout};
 use crate::node::WITHIN;
 use crate::puppet::{Puppet, application};
 
-/// The advertised service of the peripheral.
+/// Service UUID that the peripheral advertises.
 const SHOWN: [u8; 16] = [0xc4; 16];
-/// Bytes of one write: as many as the driver writes at most.
+/// Size of one GATT write, in bytes. Equals the driver's maximum.
 const WRITE_BYTES: usize = 510;
-/// Bytes of one unit of a channel: as many as the driver's.
+/// Size of one L2CAP SDU, in bytes. Equals the driver's maximum.
 const UNIT_BYTES: usize = 2_050;
-/// Values that have arrived and were not read yet.
+/// Capacity of the queue of received values.
 const WINDOW: usize = 4_096;
-/// How often, and for how long, something is put on the air until it is found.
+/// Number and duration of the advertising attempts before discovery fails.
 const SHOWN_TIMES: usize = 6;
 const SHOWN_FOR: Duration = Duration::from_secs(10);
-/// BlueZ takes two seconds to disconnect.
+/// Pause between connections. BlueZ takes two seconds to disconnect.
 const BETWEEN: Duration = Duration::from_secs(3);
-/// Connections that may not come about among those that are timed.
+/// Number of failed connections at which a measurement is aborted.
 const FAILED_MAX: usize = 10;
-/// How often it is looked whether a connection has ended.
+/// Poll interval while waiting for a disconnection.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
-/// When nothing has arrived for so long, what is missing was dropped.
+/// Receive timeout, after which the missing bytes count as dropped.
 const SILENCE: Duration = Duration::from_secs(3);
 
-/// A transfer: what arrived until the last of it had.
+/// Result of a transfer: the bytes received and the time until the last one arrived.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Transfer {
     pub(crate) bytes: usize,
     pub(crate) took: Duration,
 }
 
-/// A peripheral with the service of `docs/protocol/ble.md`.
+/// A peripheral that serves the GATT service of `docs/protocol/ble.md`.
 struct Peripheral {
     values: mpsc::Receiver<Vec<u8>>,
     notifiers: mpsc::Receiver<CharacteristicNotifier>,
@@ -57,7 +57,7 @@ impl Peripheral {
     }
 }
 
-/// What the peripheral advertises.
+/// Returns the peripheral's advertisement.
 fn advertisement() -> adv::Advertisement {
     adv::Advertisement {
         service_uuids: [Uuid::from_bytes(SHOWN)].into(),
@@ -66,9 +66,11 @@ fn advertisement() -> adv::Advertisement {
     }
 }
 
-/// Puts the peripheral on the air, once an advertisement of before and its connection have gone and
-/// the central has forgotten it, and has the central find it. It is put there anew a few times, as
-/// the driver does: when connections come and go quickly the kernel was seen to stop advertising.
+/// Advertises the peripheral until the central discovers it.
+///
+/// Each attempt first waits for the previous advertisement and connection to end, and clears the
+/// central's device cache. Like the driver, it re-advertises, because the kernel can stop
+/// advertising when connections open and close quickly.
 async fn meet(
     peripheral: &Puppet,
     central: &Puppet,
@@ -84,7 +86,7 @@ async fn meet(
     bail!("the central has not found what was put on the air {SHOWN_TIMES} times");
 }
 
-/// Sends so many bytes over GATT, so many times, from the second adapter to the first.
+/// Sends `bytes` bytes over GATT from the second adapter to the first, `times` times.
 pub(crate) async fn gatt(
     [here, there]: [&str; 2],
     bytes: usize,
@@ -122,7 +124,7 @@ pub(crate) async fn gatt(
     Ok(transfers)
 }
 
-/// The same over a channel.
+/// Sends `bytes` bytes over an L2CAP channel from the second adapter to the first, `times` times.
 pub(crate) async fn l2cap(
     [here, there]: [&str; 2],
     bytes: usize,
@@ -159,7 +161,7 @@ pub(crate) async fn l2cap(
     Ok(transfers)
 }
 
-/// A channel between the two, its central's end first.
+/// Opens an L2CAP channel and returns the central's end, then the peripheral's.
 async fn channel(
     payee: &Puppet,
     puppet: &Puppet,
@@ -181,8 +183,8 @@ async fn listen(puppet: &Puppet) -> anyhow::Result<(SeqPacketListener, u16)> {
     Ok((listener, psm))
 }
 
-/// How long it takes to connect with a device whose address is known, find its service, and have
-/// one value back, so many times, each with a connection of its own.
+/// Measures the time to connect to a known address, discover the GATT service and echo one value.
+/// Takes `times` samples, each on a new connection.
 pub(crate) async fn echoes(
     [here, there]: [&str; 2],
     times: usize,
@@ -201,7 +203,7 @@ pub(crate) async fn echoes(
     Ok(took)
 }
 
-/// The same over a channel, whose number is known.
+/// Measures the time to open an L2CAP channel with a known PSM and echo one value.
 pub(crate) async fn channel_echoes(
     [here, there]: [&str; 2],
     times: usize,
@@ -241,7 +243,7 @@ async fn channel_echo(
     Ok(began.elapsed())
 }
 
-/// A connection that did not come about is no time; too many of them are an error.
+/// Counts a failed connection, which yields no sample. Fails once there are too many.
 fn endure(failed: &mut usize, error: &anyhow::Error) -> anyhow::Result<()> {
     *failed += 1;
     eprintln!("floor: a connection did not come about: {error:#}");
@@ -249,12 +251,13 @@ fn endure(failed: &mut usize, error: &anyhow::Error) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// One connection of a peripheral, that is on the air for it anew, with a central that has forgotten
+/// Setup for one latency sample: a newly advertised peripheral and a central that has not cached
 /// it.
 struct Round<'a> {
     payee: &'a Puppet,
     puppet: &'a Puppet,
-    // Anew because it is asked for a notifier when the first one subscribes, and no other.
+    // Registered again for each round, because BlueZ requests a notifier only for the first
+    // subscriber.
     peripheral: Peripheral,
     _shown: AdvertisementHandle,
 }
@@ -280,7 +283,7 @@ impl<'a> Round<'a> {
         Ok(began.elapsed())
     }
 
-    /// Waits until both adapters know nobody any more, and takes back what is on the air.
+    /// Waits until both adapters' device caches are empty, then stops advertising.
     async fn end(self) -> anyhow::Result<()> {
         let forgetting = async {
             for puppet in [self.puppet, self.payee] {

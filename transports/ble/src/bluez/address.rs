@@ -2,21 +2,21 @@
 
 use hundi_transports::ble::contacts::Address;
 
-/// BlueZ's six bytes, padded. Whether an address is public or random is asked of BlueZ when it
-/// matters.
+/// Pads BlueZ's 6-byte address with zeros. The address type (public or random) is not kept, but
+/// queried from BlueZ when needed.
 pub(crate) fn to_radio(address: bluer::Address) -> Address {
     let mut padded = [0; 16];
     padded[..6].copy_from_slice(&address.0);
     Address(padded)
 }
 
-/// BlueZ's address of a device that the radio names.
+/// Converts the radio's padded address back to a BlueZ address.
 pub(crate) fn to_bluez(address: Address) -> bluer::Address {
     let [a, b, c, d, e, f, ..] = address.0;
     bluer::Address([a, b, c, d, e, f])
 }
 
-/// A UUID as it is written.
+/// Converts big-endian bytes to a UUID.
 pub(crate) fn uuid(bytes: [u8; 16]) -> bluer::Uuid {
     bluer::Uuid::from_bytes(bytes)
 }

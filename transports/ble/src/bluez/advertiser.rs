@@ -15,25 +15,25 @@ use crate::bluez::limits::{
 const NOT_FOUND: &str = "BlueZ is not advertising this device, so peers cannot find it: if this \
     persists, restart the bluetooth service";
 
-/// What to advertise; the number makes a repeated order another one, because a connection takes the
-/// advertisement off the air.
+/// The requested advertisement, or `None` to stop. `number` makes a repeated command distinct, so
+/// that advertising restarts after a connection has stopped it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct AdvertiseCommand {
     pub(crate) number: u64,
     pub(crate) shown: Option<AdvertisedData>,
 }
 
-/// An advertisement, and whether somebody waits for it.
+/// An encoded advertisement, and whether to use the fast interval because a payer is expected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AdvertisedData {
     pub(crate) bytes: Vec<u8>,
     pub(crate) fast: bool,
 }
 
-/// Runs until nobody orders any more; then what is on the air has left it.
+/// Executes advertising commands until their sender is dropped, then unregisters the advertisement.
 ///
-/// It must not be given up before: BlueZ never takes an advertisement back whose owner has gone
-/// while it was put on the air, and it has five places.
+/// Do not abort this task: if the owner of an advertisement exits during registration, BlueZ leaks
+/// one of its five advertising slots.
 pub(crate) async fn run(adapter: Adapter, mut orders: watch::Receiver<AdvertiseCommand>) {
     let mut on_air = None;
     let mut told = false;
@@ -69,9 +69,11 @@ pub(crate) async fn run(adapter: Adapter, mut orders: watch::Receiver<AdvertiseC
     }
 }
 
-/// Takes it off the air, and waits until BlueZ has: it has few places, and it numbers them. When a
-/// connection ends, the kernel goes on with the number that was on the air when it began; if that is
-/// another one by then, nobody can connect to what it sends.
+/// Unregisters the advertisement and waits until BlueZ has freed its slot.
+///
+/// BlueZ has few slots and numbers them. After a disconnection, the kernel resumes the slot that
+/// was active when the connection began. If the slot has changed by then, the advertisement is not
+/// connectable.
 async fn withdraw(adapter: &Adapter, old: AdvertisementHandle) {
     let places = || timeout(CALL_TIMEOUT, adapter.active_advertising_instances());
     let before = places().await;
@@ -82,12 +84,12 @@ async fn withdraw(adapter: &Adapter, old: AdvertisementHandle) {
             sleep(WITHDRAWAL_ENDS).await;
         }
     };
-    // Another program may have taken a place meanwhile.
+    // The wait can time out if another program takes a slot in the meantime.
     let _ = timeout(WITHDRAWN_WITHIN, withdrawn).await;
 }
 
-/// Puts it on the air; without intervals where BlueZ takes none. However long it takes: the bus
-/// itself gives up a daemon that hangs.
+/// Registers the advertisement, retrying without intervals if BlueZ rejects it. Needs no timeout,
+/// because D-Bus itself times out on a hung daemon.
 async fn show(adapter: &Adapter, shown: &AdvertisedData) -> bluer::Result<AdvertisementHandle> {
     match adapter.advertise(advertisement(shown, true)).await {
         Ok(handle) => Ok(handle),
@@ -98,7 +100,7 @@ async fn show(adapter: &Adapter, shown: &AdvertisedData) -> bluer::Result<Advert
     }
 }
 
-/// BlueZ's fields for the bytes of an advertisement of ours.
+/// Converts an encoded advertisement to BlueZ's representation.
 fn advertisement(shown: &AdvertisedData, with_interval: bool) -> adv::Advertisement {
     let of = decode(&shown.bytes);
     let beacon = of.beacon.map(|beacon| (uuid(SERVICE), beacon.encode().to_vec()));
@@ -107,7 +109,7 @@ fn advertisement(shown: &AdvertisedData, with_interval: bool) -> adv::Advertisem
         advertisement_type: adv::Type::Peripheral,
         service_uuids: of.services.into_iter().map(uuid).collect(),
         service_data: beacon.into_iter().collect(),
-        // The flags of the document; BlueZ writes them.
+        // Makes BlueZ add the flags that `docs/protocol/ble.md` specifies.
         discoverable: Some(true),
         min_interval: with_interval.then_some(shortest),
         max_interval: with_interval.then_some(longest),

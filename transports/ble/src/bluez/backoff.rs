@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// A wait that grows.
+/// A retry delay that doubles up to a maximum.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Backoff {
     first_ms: u64,
@@ -15,14 +15,14 @@ impl Backoff {
         Backoff { first_ms, ms_max, next_ms: first_ms }
     }
 
-    /// The wait that is due now; the next one is twice as long.
+    /// Returns the current delay and doubles the next one.
     pub(crate) fn next(&mut self) -> Duration {
         let wait = self.next_ms.min(self.ms_max);
         self.next_ms = wait.saturating_mul(2);
         Duration::from_millis(wait)
     }
 
-    /// It worked: begin with the shortest wait again.
+    /// Restarts from the initial delay.
     pub(crate) fn reset(&mut self) {
         self.next_ms = self.first_ms;
     }

@@ -24,7 +24,7 @@ pub(crate) enum Bearer {
 }
 
 impl Bearer {
-    /// Bytes of the longest value that it carries.
+    /// Returns the maximum size of a value on this connection, in bytes.
     pub(crate) fn bytes_max(&self) -> usize {
         match self {
             Bearer::Channel(channel) => channel_bytes_max(channel.send_mtu().unwrap_or_default()),
@@ -32,8 +32,9 @@ impl Bearer {
         }
     }
 
-    /// Carries values both ways until the other end goes, the owner has no more to send, or it has
-    /// ended the connection and [`LINGER`] is over; then says that the connection is gone.
+    /// Transfers values in both directions, then reports that the connection has closed. Stops when
+    /// the peer disconnects, when `values` is closed and drained, or [`LINGER`] after `closing` is
+    /// dropped.
     pub(crate) async fn run(
         self,
         connection: ConnectionId,
@@ -42,7 +43,7 @@ impl Bearer {
         notes: mpsc::Sender<TaskEvent>,
     ) {
         let hurry = async {
-            // Dropped by the owner: it has ended the connection.
+            // The owner task drops the sender to close the connection.
             let _ = closing.await;
             sleep(LINGER).await;
         };
@@ -52,7 +53,7 @@ impl Bearer {
             () = hurry => {}
         }
         drop(self);
-        // The owner has stopped if nobody listens.
+        // Sending fails only if the owner task has stopped.
         let _ = notes.send(TaskEvent::Gone { connection }).await;
     }
 
@@ -78,7 +79,7 @@ impl Bearer {
                 return;
             }
         }
-        // The other side of the socket takes what it holds a moment later.
+        // Give BlueZ time to read the last value from the socket.
         sleep(LAST_VALUE).await;
     }
 
@@ -92,7 +93,7 @@ impl Bearer {
                     let Some(values) = split(&mut decoder, &unit[..length]) else { return };
                     values
                 }
-                // What is empty is the end of the socket.
+                // An empty read means that the socket has closed.
                 Bearer::Gatt { reader, .. } => match reader.recv().await {
                     Ok(value) if !value.is_empty() => vec![value],
                     end => return tracing::debug!(?end, "notification stream ended"),
@@ -107,13 +108,14 @@ impl Bearer {
     }
 }
 
-/// The bytes that a fragment may have on a channel whose other end takes units of so many.
+/// Returns the maximum fragment size on an L2CAP channel whose peer accepts SDUs of
+/// `unit_bytes_max` bytes.
 fn channel_bytes_max(unit_bytes_max: usize) -> usize {
     unit_bytes_max.saturating_sub(FRAME_PREFIX_BYTES).min(FRAGMENT_BYTES_MAX)
 }
 
-/// The fragments that a unit completes; none if it ends the connection: it is empty (the end of the
-/// socket), or holds a length that no fragment has.
+/// Returns the fragments that an L2CAP SDU completes. Returns `None`, which closes the connection,
+/// if the SDU is empty (end of stream) or contains an invalid fragment length.
 fn split(decoder: &mut Decoder, unit: &[u8]) -> Option<Vec<Vec<u8>>> {
     let mut input = Some(unit).filter(|unit| !unit.is_empty())?;
     let mut fragments = Vec::new();
@@ -151,7 +153,7 @@ mod tests {
     }
 
     proptest! {
-        /// However a system cuts the stream into units, the fragments are the same.
+        /// The decoded fragments do not depend on how the stack splits the stream into SDUs.
         #[test]
         fn fragments_come_back_however_they_were_cut(
             fragments in proptest::collection::vec(

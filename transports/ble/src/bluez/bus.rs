@@ -24,7 +24,7 @@ pub(crate) struct Bus {
 
 impl Bus {
     pub(crate) async fn open() -> Result<Self, AdapterError> {
-        // It blocks until the bus has answered: half a minute where one hangs.
+        // Connecting blocks until the bus replies, or for half a minute if it hangs.
         let opening = tokio::task::spawn_blocking(dbus_tokio::connection::new_system_sync);
         let no_bus = |reason: String| AdapterError::NoBus { reason };
         let opened = opening.await.map_err(|error| no_bus(error.to_string()))?;
@@ -36,11 +36,11 @@ impl Bus {
         Ok(Bus { connection, reader })
     }
 
-    /// The unique name of the daemon that answers as BlueZ.
+    /// Returns the unique bus name of the running BlueZ daemon.
     pub(crate) async fn daemon(&self) -> Result<String, AdapterError> {
         let proxy = Proxy::new(BUS, "/org/freedesktop/DBus", CALL_TIMEOUT, self.connection.clone());
         let call = proxy.method_call(BUS, "GetNameOwner", ("org.bluez",));
-        // The bus's own time-out does not come once its reader has ended.
+        // The D-Bus timeout never fires once the reader task has exited.
         let answer = timeout(CALL_TIMEOUT + Duration::from_secs(1), call).await;
         let answer: Result<(String,), dbus::Error> = answer.map_err(|_| AdapterError::NoAnswer)?;
         answer.map(|(owner,)| owner).map_err(|error| {

@@ -20,19 +20,19 @@ use crate::bluez::bearer::Bearer;
 use crate::bluez::limits::CHANNEL_TIMEOUT;
 use crate::limits::{CONNECT_TIMEOUT, LINGER, UNIT_BYTES_MAX};
 
-/// A unit with an acknowledgement of nothing, on its way before the link has worked out what to say.
+/// An L2CAP SDU with an empty acknowledgement, sent as soon as a channel opens.
 ///
-/// The other end's kernel gives back credit for it, which uses up the first number of its commands.
-/// Otherwise BlueZ's own first channel has that number, as ours has, and the kernel (Linux 6.1) takes
-/// the answer to BlueZ's request for one to ours: from then on all that the other end says on our
-/// channel goes to BlueZ here.
+/// This works around a Linux 6.1 bug. The peer's kernel returns a credit for the SDU, which uses up
+/// its first signalling identifier. Otherwise BlueZ's own first channel shares that identifier with
+/// ours, the kernel confuses the two responses, and all data for our channel is delivered to the
+/// local BlueZ.
 const EARLY_UNIT: [u8; 7] = [5, 0, 0x00, 0x20, 0, 0, 32];
 
-/// The number of a channel that no device has: those below 128 are the Bluetooth SIG's to assign,
-/// and nobody has this one.
+/// An L2CAP PSM on which no device listens. The Bluetooth SIG assigns those below 128, and has not
+/// assigned this one.
 const NOBODYS_PSM: u16 = 127;
 
-/// Why a connection cannot be had. The radio tries again when it is time.
+/// Reason why a connection attempt failed. The radio state machine schedules the retry.
 #[derive(Debug, Error)]
 pub(crate) enum ConnectError {
     #[error("BlueZ: {0}")]
@@ -47,7 +47,8 @@ pub(crate) enum ConnectError {
     Info(#[from] info::DecodeError),
 }
 
-/// A connection with a device that was seen, and the beacon in its INFO if that was read.
+/// Connects to a discovered device. Also returns the beacon from its INFO characteristic, if that
+/// was read.
 pub(crate) async fn connect(
     adapter: &Adapter,
     address: Address,
@@ -58,7 +59,7 @@ pub(crate) async fn connect(
     if let Some(psm) = psm.filter(|_| channels) {
         match open_channel(adapter, address, psm, CHANNEL_TIMEOUT).await {
             Ok(channel) => return Ok((Bearer::Channel(channel), None)),
-            // The number may be of another start of the payee's.
+            // The PSM may be stale if the payee has restarted.
             Err(error) => tracing::debug!(%error, "direct L2CAP failed; trying GATT"),
         }
     }
@@ -72,13 +73,13 @@ async fn open_channel(
     psm: u16,
     within: Duration,
 ) -> Result<SeqPacket, ConnectError> {
-    // The adapter's own address, or the kernel chooses any adapter.
+    // Bind to this adapter's address, or the kernel may choose another adapter.
     let here = SocketAddr::new(adapter.address().await?, adapter.address_type().await?, 0);
     let address_type = adapter.device(address)?.address_type().await?;
     let there = SocketAddr::new(address, address_type, psm);
     let connecting = async {
-        // Nothing is awaited between these: a socket whose readiness was looked at too early takes
-        // itself for connected.
+        // Do not await between these calls: a socket that is polled for readiness too early appears
+        // to be connected.
         let socket = Socket::new_seq_packet()?;
         socket.bind(here)?;
         socket.set_recv_mtu(UNIT_BYTES_MAX)?;
@@ -106,19 +107,20 @@ async fn discover(
             Err(error) => tracing::debug!(%error, "L2CAP failed; using GATT"),
         }
     }
-    // Who is notified before it has written hears nothing of others that it takes for its own:
-    // their tags differ.
+    // Notifications for other centrals may arrive before the first write. The link ignores them,
+    // because their tags differ.
     let reader = find(&characteristics, NOTIFY).await?.notify_io().await?;
     let writer = find(&characteristics, WRITE).await?.write_io().await?;
     Ok((Bearer::Gatt { writer, reader }, info.beacon))
 }
 
-/// Connects over Low Energy. BlueZ would take classic Bluetooth to a device that has both and can be
-/// discovered: our service is not there, and people may be asked to pair. But it finds the services
-/// of whoever is connected, and the kernel connects for any channel, also for one that the other end
-/// then refuses.
+/// Connects over Low Energy.
+///
+/// For a discoverable dual-mode device, BlueZ would use classic Bluetooth, which lacks our service
+/// and may prompt for pairing. Opening an L2CAP channel makes the kernel connect over LE even if
+/// the peer refuses the channel, and BlueZ then discovers the services.
 async fn reach(adapter: &Adapter, device: &Device) -> Result<(), ConnectError> {
-    // Classic Bluetooth has no random addresses. Containers have no sockets for Bluetooth.
+    // A random address implies LE, so BlueZ can connect. Containers have no Bluetooth sockets.
     let is_random = device.address_type().await? == AddressType::LeRandom;
     if is_random || Socket::new_seq_packet().is_err() {
         return Ok(device.connect().await?);
@@ -127,7 +129,7 @@ async fn reach(adapter: &Adapter, device: &Device) -> Result<(), ConnectError> {
         Err(ConnectError::Channel(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
         answer => drop(answer?),
     }
-    // BlueZ hears of it a moment later.
+    // BlueZ registers the connection a moment later.
     Ok(until_connected(device, true).await?)
 }
 
@@ -153,12 +155,11 @@ async fn find(of: &[Characteristic], wanted: [u8; 16]) -> Result<Characteristic,
     Err(ConnectError::NoService)
 }
 
-/// Ends whatever connects this adapter with a device, and forgets the device: neither is paired, so
-/// nothing is lost, and its next advertisement is news again. A device that somebody has paired is
-/// only disconnected.
+/// Disconnects a device and removes it from BlueZ's cache, so that its next advertisement is
+/// reported again. A paired device is only disconnected.
 ///
-/// A central is given the time to end it itself: it may connect again at once, and that is another
-/// connection.
+/// A remote central first gets time to disconnect by itself, because it may reconnect immediately
+/// and that new connection must not be closed.
 pub(crate) async fn release(
     adapter: &Adapter,
     address: Address,
@@ -175,7 +176,7 @@ pub(crate) async fn release(
     Ok(())
 }
 
-/// Waits until a device is connected, or until it is not.
+/// Waits until the device's connection state equals `wanted`.
 pub(crate) async fn until_connected(device: &Device, wanted: bool) -> Result<(), bluer::Error> {
     let mut events = Box::pin(device.events().await?);
     if device.is_connected().await? != wanted {
@@ -183,7 +184,7 @@ pub(crate) async fn until_connected(device: &Device, wanted: bool) -> Result<(),
             DeviceEvent::PropertyChanged(DeviceProperty::Connected(now)) => *now == wanted,
             _ => false,
         };
-        // The stream also ends when BlueZ forgets the device.
+        // The stream also ends when BlueZ removes the device.
         while events.next().await.is_some_and(|event| !is_it(&event)) {}
     }
     Ok(())

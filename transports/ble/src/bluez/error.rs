@@ -25,14 +25,14 @@ impl AdapterError {
     }
 }
 
-/// Whether the daemon does not know what it was asked for.
+/// Returns whether the D-Bus error names an unknown interface, method, object or property.
 fn is_unknown(name: &str) -> bool {
     let unknown = ["UnknownInterface", "UnknownMethod", "UnknownObject", "UnknownProperty"];
     let name = name.strip_prefix("org.freedesktop.DBus.Error.");
     name.is_some_and(|name| unknown.contains(&name))
 }
 
-/// Maps a D-Bus error name.
+/// Converts a D-Bus error name to an adapter error.
 pub(crate) fn of_dbus(name: &str, reason: String) -> AdapterError {
     match name.strip_prefix("org.freedesktop.DBus.Error.") {
         Some("ServiceUnknown" | "NameHasNoOwner") => AdapterError::NoDaemon,

@@ -30,7 +30,7 @@ pub(crate) async fn run(config: Config, notes: mpsc::Sender<TaskEvent>) {
             }
             Err(error) => error,
         };
-        // Another reason than before: somebody is plugging in, switching on, starting.
+        // A different error suggests that the user is fixing the problem, so retry soon.
         if last.as_ref() != Some(&error) {
             backoff.reset();
         }

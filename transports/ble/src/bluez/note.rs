@@ -7,35 +7,35 @@ use crate::bluez::bearer::Bearer;
 use crate::bluez::station::Station;
 use crate::error::AdapterError;
 
-/// Names one attempt to connect, so that a late answer to an earlier one is known as such.
+/// Id of a connection attempt, used to recognise late results of earlier attempts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Attempt(pub(crate) u64);
 
-/// What a task tells the owner.
+/// A message from a background task to the owner task.
 #[derive(Debug)]
 pub(crate) enum TaskEvent {
-    /// The adapter is there, on, and serves.
+    /// The adapter is powered on and the GATT service is registered.
     On(Box<Station>),
-    /// It is not (any more).
+    /// The adapter is unavailable.
     Off(AdapterError),
-    /// A device was seen.
+    /// A scan discovered a device.
     Sighted { address: bluer::Address, sighting: Sighting },
-    /// The scan has ended by itself, or could not be started.
+    /// The scan stopped unexpectedly or failed to start.
     ScanLost,
-    /// A central has written a value to this end's service.
+    /// A central wrote a value to the local GATT service.
     Wrote { address: bluer::Address, mtu: u16, bytes: Vec<u8> },
-    /// A central has opened a channel.
+    /// A central opened an L2CAP channel.
     Accepted { address: bluer::Address, bearer: Bearer },
-    /// A connection that was asked for is ready.
+    /// An outgoing connection is ready.
     Opened { attempt: Attempt, bearer: Bearer, beacon: Option<Beacon> },
-    /// It cannot be had.
+    /// An outgoing connection attempt failed.
     Failed { attempt: Attempt },
-    /// A connection has brought a value.
+    /// A value was received on a connection.
     Received { connection: ConnectionId, bytes: Vec<u8> },
-    /// A connection takes another value.
+    /// A value was sent, so the connection can accept another.
     Sent { connection: ConnectionId },
-    /// A connection is gone.
+    /// A connection closed.
     Gone { connection: ConnectionId },
-    /// A device is disconnected and forgotten.
+    /// A device was disconnected and removed from BlueZ's cache.
     Released { address: bluer::Address },
 }

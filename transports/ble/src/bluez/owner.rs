@@ -20,7 +20,7 @@ use crate::pump::Pump;
 
 mod connections;
 
-/// The owner's state.
+/// State of the owner task.
 pub(crate) struct Owner {
     config: Config,
     pump: Pump,
@@ -29,21 +29,21 @@ pub(crate) struct Owner {
     notes: mpsc::Sender<TaskEvent>,
     connections: HashMap<ConnectionId, OpenConnection>,
     attempt: Option<PendingConnection>,
-    /// The tasks of connections and attempts; they end with the adapter.
+    /// Tasks of connections and connection attempts, aborted when the adapter is lost.
     tasks: JoinSet<()>,
-    /// The tasks that forget devices; they outlive what they follow.
+    /// Tasks that disconnect and remove devices. They outlive the connections that they clean up.
     releases: JoinSet<()>,
-    /// The devices of these.
+    /// Devices that have a task in `releases`.
     releasing: Vec<bluer::Address>,
-    /// An attempt that waits until an earlier connection with its device has ended and the device is
-    /// forgotten, which would end it.
+    /// A connection attempt that is deferred until the previous connection to its device has been
+    /// cleaned up, because the clean-up would close the new connection.
     delayed: Option<(bluer::Address, Option<u16>)>,
-    /// The last reason for having no adapter that was told.
+    /// The last adapter error that was reported, to suppress repeats.
     told_off: Option<AdapterError>,
-    /// The devices that were connected, or about to be, when the adapter was lost. If it was not,
-    /// and BlueZ did not answer for a while, they still are.
+    /// Devices that were connected or connecting when the adapter was lost. They are still
+    /// connected if BlueZ was only unresponsive.
     left: Vec<bluer::Address>,
-    /// For connections, attempts and orders: each number once.
+    /// Counter that gives connections, attempts and commands unique ids.
     numbers: u64,
 }
 
@@ -93,9 +93,9 @@ impl Owner {
         elapsed_ms(self.started)
     }
 
-    /// The last words: links that are still up end, and what the driver has not read is given to
-    /// it if it reads. Devices are forgotten: BlueZ would hide from the next start what they
-    /// advertise.
+    /// Shuts down: ends the remaining links and delivers pending events, if the caller still reads
+    /// them. Also removes connected devices from BlueZ's cache, which would hide their
+    /// advertisements from the next run.
     async fn finish(mut self) {
         self.tasks.abort_all();
         let attempted = self.attempt.take().map(|attempt| attempt.address);
@@ -103,7 +103,7 @@ impl Owner {
         left.extend(attempted);
         left.into_iter().for_each(|address| self.release(address, Role::Central));
         let mut releases = core::mem::take(&mut self.releases);
-        // A daemon that hangs is not waited for.
+        // Do not wait for a hung daemon.
         let _ =
             timeout(RELEASED_WITHIN, async { while releases.join_next().await.is_some() {} }).await;
         self.pump.end_links();
@@ -141,7 +141,8 @@ impl Owner {
             }
             TaskEvent::Sighted { address, sighting } => {
                 let seen = address::to_radio(address);
-                // As of the sighting before; judging costs a hash, and phones see many.
+                // The verdict reflects the previous sighting. Compute it only for tracing, because
+                // it costs a hash and sightings are frequent.
                 if tracing::enabled!(tracing::Level::TRACE) {
                     let verdict = self.pump.radio.judge(self.now_ms(), seen);
                     tracing::trace!(%address, ?verdict, "seen again");
@@ -178,8 +179,8 @@ impl Owner {
             }
             TaskEvent::Released { address } => {
                 self.releasing.retain(|releasing| *releasing != address);
-                // What was put on the air while it was still connected cannot be connected to: the
-                // kernel sends it so, and under a passing address.
+                // Re-advertise: the kernel sends an advertisement that was registered during the
+                // connection as non-connectable, from a temporary address.
                 let number = self.number();
                 if let Some(station) = &self.station {
                     station.advertising.send_modify(|order| order.number = number);
@@ -189,7 +190,7 @@ impl Owner {
         }
     }
 
-    /// Feeds the radio until nothing follows any more, then lets messages and events go.
+    /// Runs the radio until it is idle, passing on queued messages and events.
     fn settle(&mut self) {
         while let Some(outputs) = self.pump.step(self.now_ms()) {
             outputs.into_iter().for_each(|output| self.carry_out(output));
@@ -210,7 +211,7 @@ impl Owner {
             attempt.task.abort();
             self.release(attempt.address, Role::Central);
         } else if self.delayed.take().is_none() {
-            // Its result is already queued.
+            // The attempt's result is already queued.
             return;
         }
         self.pump.input(Input::ConnectFailed { address });
@@ -219,11 +220,12 @@ impl Owner {
     fn carry_out(&mut self, output: Output) {
         match output {
             Output::Advertise { bytes, fast, .. } => {
-                // BlueZ has one address for all of an adapter, and changes it when it wants.
+                // Ignore `new_address`: BlueZ has one address per adapter and rotates it on its own
+                // schedule.
                 self.advertise(Some(advertiser::AdvertisedData { bytes, fast }));
             }
             Output::StopAdvertising => self.advertise(None),
-            // BlueZ listens as fast as it can, always.
+            // BlueZ always scans at full duty, so `fast` only selects the target.
             Output::Scan { fast: true } => self.scan(Some(scanner::ScanTarget::Payee)),
             Output::Scan { fast: false } => self.scan(Some(scanner::ScanTarget::Mesh)),
             Output::StopScan => self.scan(None),
@@ -232,7 +234,7 @@ impl Owner {
                 self.transmit(connection, bytes);
             }
             Output::Disconnect { connection } => self.disconnect(connection),
-            // The pump delivers these.
+            // The pump delivers these outputs as events.
             Output::Session { .. } | Output::Link(_) | Output::First { .. } | Output::NoAnswer => {}
         }
     }
@@ -256,14 +258,14 @@ impl Owner {
         }
     }
 
-    /// Begins the attempt that has waited for the end of an earlier connection, if that has come.
+    /// Retries the deferred connection attempt, if there is one.
     fn connect_delayed(&mut self) {
         if let Some((address, psm)) = self.delayed.take() {
             self.connect(address, psm);
         }
     }
 
-    /// Begins an attempt. Its answer is a note.
+    /// Starts a connection attempt, whose result arrives as a task event.
     fn connect(&mut self, address: bluer::Address, psm: Option<u16>) {
         if self.releasing.contains(&address) || self.is_ending(address) {
             self.delayed = Some((address, psm));
@@ -285,13 +287,13 @@ impl Owner {
                     TaskEvent::Failed { attempt: number }
                 }
             };
-            // The owner has stopped if nobody listens.
+            // Sending fails only if the owner task has stopped.
             let _ = notes.send(note).await;
         });
         self.attempt = Some(PendingConnection { number, address, task });
     }
 
-    /// Ends what connects this adapter with a device, unless something else still uses it.
+    /// Disconnects a device and removes it from BlueZ's cache, unless it is still in use.
     fn release(&mut self, address: bluer::Address, role: Role) {
         let used = self.connections.values().any(|open| open.address == address)
             || self.attempt.as_ref().is_some_and(|attempt| attempt.address == address)
@@ -304,7 +306,7 @@ impl Owner {
                 let releasing = client::release(&adapter, address, role == Role::Peripheral);
                 match timeout(CALL_TIMEOUT, releasing).await {
                     Ok(Ok(())) => tracing::debug!(adapter = adapter.name(), %address, "forgotten"),
-                    // Mostly: it is gone already.
+                    // Usually the device has already gone.
                     Ok(Err(error)) => tracing::debug!(%address, %error, "disconnect failed"),
                     Err(_) => {
                         tracing::debug!(%address, "disconnect failed: BlueZ is not responding");
@@ -313,7 +315,7 @@ impl Owner {
                 }
                 break;
             }
-            // The owner has stopped if nobody listens.
+            // Sending fails only if the owner task has stopped.
             let _ = notes.send(TaskEvent::Released { address }).await;
         });
     }

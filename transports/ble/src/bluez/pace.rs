@@ -6,23 +6,23 @@ use tokio::time::timeout;
 
 use crate::bluez::limits::CALL_TIMEOUT;
 
-/// Where BlueZ has its configuration.
+/// Path of BlueZ's configuration file.
 const CONFIGURATION: &str = "/etc/bluetooth/main.conf";
 
-/// What the owner can do.
+/// Warning that tells the operator how to shorten the advertising interval.
 pub(crate) const ADVICE: &str = "BlueZ advertises this device only every 1.28 s, so payers need \
     longer to find it: set MinAdvertisementInterval = 160 and MaxAdvertisementInterval = 160 in the \
     section [LE] of /etc/bluetooth/main.conf, and restart the service bluetooth";
 
-/// Whether BlueZ ignores the intervals that it is asked for, and nobody has set others.
+/// Returns whether BlueZ ignores requested advertising intervals and its configuration sets none.
 pub(crate) async fn is_slow(adapter: &Adapter) -> bool {
-    // BlueZ tells of features exactly when it takes intervals: both were experimental until 5.77.
+    // BlueZ reports features exactly when it accepts intervals: both were experimental until 5.77.
     let features = timeout(CALL_TIMEOUT, adapter.supported_advertising_features()).await;
     matches!(features, Ok(Ok(None)))
         && !tokio::fs::read_to_string(CONFIGURATION).await.is_ok_and(|text| sets_interval(&text))
 }
 
-/// Whether BlueZ's configuration says how often to advertise.
+/// Returns whether BlueZ's configuration sets the advertising interval.
 fn sets_interval(configuration: &str) -> bool {
     let names = configuration.lines().filter_map(|line| line.split_once('='));
     names.map(|(name, _)| name.trim()).any(|name| name == "MaxAdvertisementInterval")

@@ -15,19 +15,20 @@ use crate::bluez::address::uuid;
 use crate::bluez::limits::{CALL_TIMEOUT, DISCOVERY_ENDS, REFUSED_WAIT};
 use crate::bluez::note::TaskEvent;
 
-/// A service that every device has and none advertises.
+/// UUID of the Generic Access service, which every device has but none advertises.
 const GENERIC_ACCESS: Uuid = Uuid::from_u128(0x00001800_0000_1000_8000_00805f9b34fb);
 
-/// Whom to listen for.
+/// Kind of device that a scan is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ScanTarget {
-    /// Nodes of the mesh.
+    /// Other mesh nodes.
     Mesh,
-    /// A payee, for whom somebody waits.
+    /// The payee of a payment in progress.
     Payee,
 }
 
-/// Whether to listen; the number makes a repeated order another one.
+/// The requested scan, or `None` to stop. `number` makes a repeated command distinct, which
+/// restarts the scan.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ScanCommand {
     pub(crate) number: u64,
@@ -51,7 +52,7 @@ pub(crate) async fn run(
                 () = listen(&own, whom, &notes) => {}
             }
             own = renewed(&adapter).await;
-            // It has ended by itself. The radio orders the next one.
+            // The scan stopped unexpectedly. The radio will request the next one.
             sleep(REFUSED_WAIT).await;
             if notes.send(TaskEvent::ScanLost).await.is_err() {
                 return;
@@ -63,9 +64,8 @@ pub(crate) async fn run(
     }
 }
 
-/// The adapter by a connection to the bus of its own. A start that BlueZ has refused may count as
-/// one nevertheless, and every further one is then refused as already in progress; with the
-/// connection that is forgotten.
+/// Reopens the adapter on a new D-Bus connection. BlueZ may count a refused discovery as started
+/// and reject all later ones as already in progress; a new connection clears that state.
 async fn renewed(adapter: &Adapter) -> Adapter {
     let opening = async { Session::new().await?.adapter(adapter.name()) };
     match timeout(CALL_TIMEOUT, opening).await {
@@ -74,11 +74,11 @@ async fn renewed(adapter: &Adapter) -> Adapter {
     }
 }
 
-/// Listens until BlueZ ends it; dropped, it stops.
+/// Scans until BlueZ ends the discovery. Dropping the future stops the scan.
 async fn listen(adapter: &Adapter, whom: ScanTarget, notes: &mpsc::Sender<TaskEvent>) {
     let (stop, stopped) = oneshot::channel();
-    // A start must not be given up halfway: BlueZ would listen for ever, and refuse every other
-    // start of ours as already in progress.
+    // Spawn a task so that the start is never cancelled halfway: BlueZ would scan for ever and
+    // reject our later starts as already in progress.
     let listening = tokio::spawn(listen_until(adapter.clone(), whom, notes.clone(), stopped));
     if let Err(error) = listening.await {
         tracing::debug!(%error, "the scan has failed");
@@ -92,11 +92,12 @@ async fn listen_until(
     notes: mpsc::Sender<TaskEvent>,
     stopped: oneshot::Receiver<()>,
 ) {
-    // By UUID BlueZ would leave out nodes of the mesh, whose service is only in their service data.
+    // A UUID filter would miss mesh nodes, whose service UUID appears only in their service data.
     let transport = DiscoveryTransport::Le;
     let filter = DiscoveryFilter { transport, duplicate_data: true, ..Default::default() };
     let starting = async {
-        // The one before ends a moment after it was dropped. To begin again is the point.
+        // The previous discovery stops shortly after being dropped. Wait for that, so that the scan
+        // really restarts.
         while let Err(error) = adapter.set_discovery_filter(filter.clone()).await {
             if error.kind != ErrorKind::DiscoveryActive {
                 return Err(error);
@@ -105,7 +106,7 @@ async fn listen_until(
         }
         adapter.discover_devices_with_changes().await
     };
-    // However long it takes: the bus itself gives up a daemon that hangs.
+    // No timeout is needed, because D-Bus itself times out on a hung daemon.
     let mut seen = match starting.await {
         Ok(seen) => Box::pin(seen),
         Err(error) => return tracing::debug!(%error, "failed to start scan"),
@@ -114,7 +115,7 @@ async fn listen_until(
     let seeing = see(&adapter, whom, &mut seen, &notes);
     tokio::select! {
         () = seeing => {}
-        // Nobody ever says so: it is dropped.
+        // The stop signal is the sender being dropped.
         _ = stopped => {}
     }
 }
@@ -129,7 +130,7 @@ async fn see(
         let AdapterEvent::DeviceAdded(address) = event else { continue };
         let sighting = match timeout(CALL_TIMEOUT, look(adapter, whom, address)).await {
             Ok(Ok(Some(sighting))) => sighting,
-            // Gone again, or only remembered from earlier.
+            // The device has gone again, or is only a cache entry.
             Ok(_) => continue,
             Err(_) => return,
         };
@@ -141,7 +142,7 @@ async fn see(
     }
 }
 
-/// What a device advertises, if it is in reach.
+/// Returns a device's advertised data, or `None` if it is out of range or not usable.
 async fn look(
     adapter: &Adapter,
     whom: ScanTarget,
@@ -156,32 +157,35 @@ async fn look(
     if is_remembered(whom, &uuids) {
         let used = device.is_connected().await? || device.is_paired().await?;
         if !used && !device.is_trusted().await? {
-            // Its next advertisement is news.
+            // Remove the device so that BlueZ reports its next advertisement.
             adapter.remove_device(address).await?;
             return Ok(None);
         }
-        // They are not what it advertises: it would be taken for a node without a beacon.
+        // These UUIDs are cached, not advertised, and would make the device look like a node
+        // without a beacon.
         uuids.clear();
     }
     Ok(Some(sighting(&data, &uuids)).filter(|seen| *seen != Sighting::default()))
 }
 
-/// Whether this is a random address that cannot be resolved (its highest two bits are 0). A kernel
-/// takes one for advertisements that cannot be connected to, and so for that of a peripheral whose
-/// connection has just ended, until it is put on the air anew.
+/// Returns whether the address is a non-resolvable random one (top two bits zero). The kernel uses
+/// these for non-connectable advertisements, which a peripheral sends after a disconnection until
+/// it re-advertises.
 fn is_passing(address: bluer::Address, kind: AddressType) -> bool {
     kind == AddressType::LeRandom && address.0[0] >> 6 == 0
 }
 
-/// Whether these are the services of a node that somebody was connected with, and not what it
-/// advertises: BlueZ does not tell of a device both, and would hide the session of a payee that was
-/// once a peer. A payee may have been one whose service was gone again: while somebody waits, every
-/// device that somebody was connected with may be it.
+/// Returns whether `uuids` are a possible node's services that BlueZ cached from an earlier
+/// connection, rather than advertised ones.
+///
+/// BlueZ reports only one of the two, so the cache hides the session UUID of a payee that was once
+/// a peer. The payee's service may have been unregistered at that time, so a payee scan treats
+/// every previously connected device as a candidate.
 fn is_remembered(whom: ScanTarget, uuids: &HashSet<Uuid>) -> bool {
     uuids.contains(&GENERIC_ACCESS) && (whom == ScanTarget::Payee || uuids.contains(&uuid(SERVICE)))
 }
 
-/// What BlueZ's fields of an advertisement say to a radio.
+/// Converts BlueZ's advertisement fields to a sighting.
 fn sighting(data: &HashMap<Uuid, Vec<u8>>, uuids: &HashSet<Uuid>) -> Sighting {
     let bytes = data.get(&uuid(SERVICE)).map(Vec::as_slice).unwrap_or_default();
     let bytes: Option<&[u8; BEACON_BYTES]> = bytes.try_into().ok();

@@ -24,19 +24,20 @@ use crate::bluez::limits::{HANDLE_MIN, HANDLES, HANDLES_APART, NOTIFICATION_HEAD
 use crate::bluez::note::TaskEvent;
 use crate::limits::VALUE_BYTES_MAX;
 
-/// A notification and the connection that it is for.
+/// A GATT notification and its destination connection.
 pub(crate) type Notification = (ConnectionId, Vec<u8>);
 
-/// The handle of the service, for each start another one.
+/// Picks a random GATT handle for the service, so that it differs between starts.
 ///
-/// BlueZ lays the characteristics out in the order in which the bus happens to name them. A central
-/// that remembers the service from an earlier start, as BlueZ does of every device, looks at its
-/// characteristics anew only if its handles are others: it would read and write the wrong ones.
+/// BlueZ orders the characteristics as D-Bus happens to list them. A central that cached the
+/// service from an earlier start, as BlueZ always does, rediscovers them only if the handles have
+/// changed. Otherwise it would read and write the wrong ones.
 pub(crate) fn fresh_handle(entropy: u16) -> NonZeroU16 {
     NonZeroU16::MIN.saturating_add(HANDLE_MIN - 1 + entropy % HANDLES * HANDLES_APART)
 }
 
-/// The service as BlueZ is told of it, at a handle, or wherever there is room.
+/// Builds the GATT service to register with BlueZ, at `handle` or, if that is `None`, at any free
+/// handle.
 pub(crate) fn application(
     handle: Option<NonZeroU16>,
     notes: mpsc::Sender<TaskEvent>,
@@ -66,7 +67,7 @@ fn write_characteristic(notes: mpsc::Sender<TaskEvent>) -> Characteristic {
                 return Err(ReqError::NotSupported);
             }
             let (address, mtu) = (request.device_address, request.mtu);
-            // What finds no room is sent again, like what the air loses.
+            // Drop the value if the queue is full; the link retransmits it.
             let _ = notes.try_send(TaskEvent::Wrote { address, mtu, bytes });
             Ok(())
         }
@@ -80,7 +81,7 @@ fn notify_characteristic(subscribed: mpsc::Sender<CharacteristicNotifier>) -> Ch
     let method = CharacteristicNotifyMethod::Fun(Box::new(move |notifier| {
         let subscribed = subscribed.clone();
         async move {
-            // The station is gone if nobody listens.
+            // Sending fails only if the adapter has been closed.
             let _ = subscribed.send(notifier).await;
         }
         .boxed()
@@ -99,8 +100,8 @@ fn info_characteristic(info: watch::Receiver<[u8; INFO_BYTES]>) -> Characteristi
     Characteristic { uuid: uuid(INFO), read: Some(read), ..Default::default() }
 }
 
-/// Notifies, in order. BlueZ asks for a notifier when the first central subscribes; before that
-/// what is said is lost, and said again.
+/// Sends notifications in order. BlueZ supplies a notifier when the first central subscribes;
+/// earlier notifications are dropped, and the link retransmits them.
 pub(crate) async fn notify(
     mut subscriptions: mpsc::Receiver<CharacteristicNotifier>,
     mut notifications: mpsc::Receiver<Notification>,
@@ -125,7 +126,7 @@ pub(crate) async fn notify(
     }
 }
 
-/// Waits until a central has gone, and says so.
+/// Waits until a central disconnects, then reports it to the owner task.
 pub(crate) async fn watch_central(
     adapter: Adapter,
     address: Address,
@@ -139,7 +140,7 @@ pub(crate) async fn watch_central(
     let _ = notes.send(TaskEvent::Gone { connection }).await;
 }
 
-/// Bytes of the longest notification to a central with this MTU.
+/// Returns the maximum notification size for an ATT MTU, in bytes.
 pub(crate) fn bytes_max(mtu: u16) -> usize {
     usize::from(mtu).saturating_sub(NOTIFICATION_HEADER_BYTES).min(VALUE_BYTES_MAX)
 }
@@ -157,7 +158,8 @@ mod tests {
     fn handles_of_two_starts_do_not_overlap() {
         let handles: Vec<u16> = (0..HANDLES).map(|entropy| fresh_handle(entropy).get()).collect();
         assert_eq!((handles[0], fresh_handle(HANDLES).get()), (HANDLE_MIN, HANDLE_MIN));
-        // A service, three characteristics of two each, and a descriptor.
+        // One handle for the service, two for each of three characteristics, and one for a
+        // descriptor.
         assert!(handles.windows(2).all(|pair| pair[1] - pair[0] >= 8));
         assert!(handles.iter().all(|handle| handle + HANDLES_APART <= 1_024));
     }

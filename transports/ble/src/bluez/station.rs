@@ -26,10 +26,10 @@ use crate::config::Config;
 use crate::error::AdapterError;
 use crate::limits::UNIT_BYTES_MAX;
 
-/// An adapter in use.
+/// An open adapter with its BlueZ registrations and background tasks.
 pub(crate) struct Station {
     pub(crate) adapter: Adapter,
-    /// The number of this end's channel.
+    /// PSM of the local L2CAP listener, if there is one.
     pub(crate) psm: Option<u16>,
     pub(crate) advertising: watch::Sender<advertiser::AdvertiseCommand>,
     pub(crate) scanning: watch::Sender<scanner::ScanCommand>,
@@ -46,16 +46,16 @@ impl fmt::Debug for Station {
     }
 }
 
-/// How the loss of an adapter in use is noticed.
+/// Monitor that detects the loss of an open adapter.
 pub(crate) struct Watch {
     bus: Bus,
-    /// The daemon's name on the bus.
+    /// The daemon's unique D-Bus name, which changes when it restarts.
     daemon: String,
     adapter: Adapter,
 }
 
 impl Station {
-    /// Opens the configured adapter and registers everything.
+    /// Opens the configured adapter, registers the GATT service and starts the background tasks.
     pub(crate) async fn open(
         config: &Config,
         notes: &mpsc::Sender<TaskEvent>,
@@ -106,23 +106,23 @@ impl Station {
         Ok((station, watch))
     }
 
-    /// Waits until what it has on the air has left it.
+    /// Stops advertising and waits until BlueZ has unregistered the advertisement.
     pub(crate) async fn close(self) {
         drop(self.advertising);
-        // A daemon that hangs is not waited for.
+        // Do not wait for a hung daemon.
         if timeout(CALL_TIMEOUT, self.advertiser).await.is_err() {
             tracing::warn!("BlueZ is not responding and may still advertise this device");
         }
     }
 
-    /// What INFO says from now on.
+    /// Sets the beacon that the INFO characteristic serves.
     pub(crate) fn set_beacon(&self, beacon: Option<Beacon>) {
         let value = info(self.psm, beacon);
         self.info.send_if_modified(|shown| core::mem::replace(shown, value) != value);
     }
 }
 
-/// Registers the service at a handle of this start's.
+/// Registers the GATT service at a random handle, falling back to any free handle.
 async fn serve(
     adapter: &Adapter,
     notes: &mpsc::Sender<TaskEvent>,
@@ -133,7 +133,7 @@ async fn serve(
     loop {
         let service = server::application(handle, notes.clone(), info.clone(), subscribed.clone());
         match call(adapter.name(), adapter.serve_gatt_application(service)).await {
-            // Somebody else may have the place.
+            // Another application may occupy that handle range.
             Err(error) if handle.take().is_some() => tracing::debug!(%error, "anywhere, then"),
             done => return done,
         }
@@ -164,7 +164,7 @@ async fn find_adapter(config: &Config) -> Result<Adapter, AdapterError> {
     session.adapter(&name).map_err(|error| AdapterError::of(&name, &error))
 }
 
-/// The adapter that was asked for, or else the first one.
+/// Returns the requested adapter, or the first one if none was requested.
 fn choose<'a>(wanted: Option<&str>, there: &'a [String]) -> Option<&'a str> {
     let mut names = there.iter().map(String::as_str);
     match wanted {
@@ -173,7 +173,7 @@ fn choose<'a>(wanted: Option<&str>, there: &'a [String]) -> Option<&'a str> {
     }
 }
 
-/// What BlueZ answers, in time.
+/// Awaits a BlueZ call with a timeout and converts its error.
 async fn call<T>(
     name: &str,
     calling: impl Future<Output = bluer::Result<T>>,
@@ -206,7 +206,8 @@ async fn accept(listener: SeqPacketListener, notes: mpsc::Sender<TaskEvent>) {
                 }
             }
             Err(error) => {
-                // Of one connection, or of all: the adapter's loss is noticed elsewhere.
+                // The error may affect one connection or all. The adapter monitor detects adapter
+                // loss.
                 tracing::debug!(%error, "failed to accept L2CAP channel");
                 sleep(REFUSED_WAIT).await;
             }
@@ -215,7 +216,7 @@ async fn accept(listener: SeqPacketListener, notes: mpsc::Sender<TaskEvent>) {
 }
 
 impl Watch {
-    /// Waits until the adapter cannot be used any more; says why.
+    /// Waits until the adapter becomes unusable and returns the reason.
     pub(crate) async fn lost(self) -> AdapterError {
         loop {
             let told = async {
@@ -224,12 +225,12 @@ impl Watch {
                         let mut events = Box::pin(events);
                         while events.next().await.is_some_and(|event| !tells(&event)) {}
                     }
-                    // Then it is asked, as always.
+                    // Without signals, rely on polling.
                     _ => std::future::pending().await,
                 }
             };
-            // Told or not: what counts is what is there when asked. Told too often is asked no more
-            // often than this.
+            // A signal only triggers an early health check. The short sleep limits the rate of
+            // checks when signals are frequent.
             tokio::select! {
                 () = told => sleep(Duration::from_millis(100)).await,
                 () = sleep(WATCH_INTERVAL) => {}
@@ -248,14 +249,14 @@ impl Watch {
         match call(name, self.adapter.is_powered()).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(AdapterError::PoweredOff { name: name.to_owned() }),
-            // It was known before.
+            // The adapter's D-Bus object existed earlier, so it has been removed.
             Err(AdapterError::NotSupported { name, .. }) => Err(AdapterError::Removed { name }),
             Err(error) => Err(error),
         }
     }
 }
 
-/// Whether an event may be the adapter's last.
+/// Returns whether the event reports a change of the adapter's power state.
 fn tells(event: &AdapterEvent) -> bool {
     matches!(event, AdapterEvent::PropertyChanged(AdapterProperty::Powered(_)))
 }

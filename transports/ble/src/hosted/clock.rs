@@ -9,7 +9,7 @@ const CLOCK: ClockId = ClockId::CLOCK_BOOTTIME;
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
 const CLOCK: ClockId = ClockId::CLOCK_MONOTONIC;
 
-/// Milliseconds since boot.
+/// Returns the milliseconds since boot.
 pub(super) fn now_ms() -> u64 {
     let time = CLOCK.now().map(Duration::from).unwrap_or_default();
     time.as_secs() * 1_000 + u64::from(time.subsec_millis())

@@ -9,17 +9,20 @@ use crate::hosted::frame::{Command, Connected};
 use crate::hosted::host::Host;
 use crate::limits::{CONNECT_TIMEOUT, VALUE_BYTES_MAX, WRITE_BYTES_MAX};
 
-/// How long the host may take to confirm a cancellation before the attempt counts as failed.
+/// Time for the host application to confirm a cancellation, after which the attempt counts as
+/// failed.
 const CANCEL_MS: u64 = 2_000;
 
-/// How long a new outgoing channel may stay silent. Some phones open channels that carry nothing.
-/// A working peer acknowledges within 60 ms; this also allows for one retransmission.
+/// Timeout for the first data on an outgoing L2CAP channel, because some phones open channels that
+/// carry nothing. A working peer acknowledges within 60 ms; this also allows for one
+/// retransmission.
 const SILENT_CHANNEL_MS: u64 = 2_000;
 
-/// How long channels are avoided after that, with every peer: addresses identify nobody.
+/// Time for which only GATT is used after an L2CAP channel fails. Applies to all peers, because
+/// their addresses rotate.
 const GATT_ONLY_MS: u64 = 600_000;
 
-/// The largest ATT MTU. A connection that carries longer values is a channel.
+/// The largest ATT MTU. A connection that carries longer values must be an L2CAP channel.
 const MTU_MAX: usize = 517;
 
 pub(super) struct Connections {
@@ -31,7 +34,7 @@ pub(super) struct Connections {
 
 struct Open {
     role: Role,
-    /// When an outgoing channel that has received nothing is closed.
+    /// Time at which an outgoing L2CAP channel is closed if it has received nothing.
     silent_at_ms: Option<u64>,
 }
 
@@ -62,7 +65,7 @@ impl Connections {
         self.host.send(Command::Connect { address, psm, gatt_only });
     }
 
-    /// Cancels the pending attempt, once.
+    /// Cancels the pending connection attempt, unless it is already cancelled.
     pub(super) fn cancel(&mut self, now_ms: u64) {
         if let Some(attempt) = self.attempt.as_mut().filter(|attempt| !attempt.cancelled) {
             (attempt.cancelled, attempt.until_ms) = (true, now_ms + CANCEL_MS);
@@ -86,7 +89,7 @@ impl Connections {
                 self.host.send(Command::Disconnect(connection));
                 return None;
             };
-            // The host uses a channel whenever it may and knows a PSM.
+            // The host uses L2CAP whenever that is allowed and a PSM is known.
             let psm = info.map_or(attempt.psm, |info| info.psm);
             silent_at_ms =
                 (psm.is_some() && !attempt.gatt_only).then_some(now_ms + SILENT_CHANNEL_MS);
@@ -118,7 +121,7 @@ impl Connections {
         Some(Input::Disconnected { connection })
     }
 
-    /// Applies the timeouts that are due.
+    /// Handles expired timeouts of silent channels and of the pending attempt.
     pub(super) fn expire(&mut self, now_ms: u64) -> Option<Input> {
         for (connection, open) in &mut self.open {
             if open.silent_at_ms.take_if(|at_ms| now_ms >= *at_ms).is_some() {
@@ -143,7 +146,7 @@ impl Connections {
         silent.chain(self.attempt.as_ref().map(|attempt| attempt.until_ms)).min()
     }
 
-    /// Ends everything without waiting for the host's confirmation.
+    /// Cancels the pending attempt and closes all connections, without waiting for confirmation.
     pub(super) fn close_all(&mut self) {
         if let Some(attempt) = &self.attempt {
             self.host.send(Command::Cancel(attempt.address));
@@ -152,7 +155,7 @@ impl Connections {
         self.forget();
     }
 
-    /// Everything ended with the adapter.
+    /// Clears all connection state without sending commands, as needed after the adapter is lost.
     pub(super) fn forget(&mut self) {
         self.open.clear();
         self.attempt = None;
@@ -167,8 +170,8 @@ impl Connections {
     }
 }
 
-/// The longest value to send. Android truncates or rejects a GATT value that fits the MTU but
-/// exceeds the attribute limit.
+/// Returns the maximum value size to send. Android truncates or rejects a GATT value that fits the
+/// MTU but exceeds the attribute limit.
 fn limit(role: Role, bytes_max: usize) -> usize {
     match role {
         _ if bytes_max > MTU_MAX => bytes_max,

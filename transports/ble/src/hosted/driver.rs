@@ -19,17 +19,18 @@ use crate::hosted::scanner::Scanner;
 use crate::limits::UNIT_BYTES_MAX;
 use crate::pump::Pump;
 
-/// Reports handled before other tasks get a turn.
+/// Maximum number of host reports handled before yielding to other tasks.
 const REPORTS_PER_TURN: usize = 64;
 
-/// A limit that the radio never reaches: the [`Scanner`] enforces the system's.
+/// Scan start limit for the radio, set too high to reach because [`Scanner`] enforces Android's
+/// limit.
 const SCAN_REQUESTS_MAX: usize = 1_024;
 
-/// How long the peer with the lower id has to connect first. Shorter than a scan, because that peer
-/// may be asleep, and this device sleeps once its scan has ended.
+/// Time that the peer with the lower id gets to connect first. Shorter than a scan, because that
+/// peer may be asleep and this device sleeps once its scan ends.
 const THEIR_TURN_MS: u64 = 1_500;
 
-/// A radio that is configured for a host.
+/// Creates a pump whose radio is configured for Android's limits.
 pub(super) fn pump(now_ms: u64, mut config: Config, entropy: [u8; 32]) -> (Pump, Handle, Events) {
     // Android allows one GATT operation at a time, and reports every advertisement.
     config.unsent_max = 1;
@@ -47,9 +48,9 @@ pub(super) struct Driver {
     channels: bool,
     adapter: Adapter,
     scan_wanted: bool,
-    /// Whether the wanted scan follows from [`Host::wake`].
+    /// Whether the requested scan was triggered by [`Host::wake`].
     scan_demanded: bool,
-    /// The value that the host serves.
+    /// The INFO characteristic value that the host currently serves.
     info: Option<Info>,
 }
 
@@ -94,7 +95,7 @@ impl Driver {
         self.pump.flush().await;
     }
 
-    /// Handles the queued inputs and reports, and whatever is due.
+    /// Handles queued inputs, host reports and expired timers.
     pub(super) fn turn(&mut self, now_ms: u64) {
         self.settle(now_ms);
         for _ in 0..REPORTS_PER_TURN {
@@ -107,7 +108,7 @@ impl Driver {
             self.feed(now_ms, input);
         }
         if self.take_wake_request() {
-            // First end a scan that the device slept through, or that was never started.
+            // First end any scan that the device slept through or that never started.
             self.feed(now_ms, Input::Time);
             if !self.scanner.is_running() && self.pump.radio.searched_session().is_none() {
                 self.scan_wanted = false;
@@ -123,7 +124,7 @@ impl Driver {
         self.publish_status(now_ms);
     }
 
-    /// The filter of a scan that starts now; none if it may not.
+    /// Returns the filter for a scan that starts now, or `None` if scanning is not allowed.
     fn filter(&self) -> Option<Filter> {
         let state = self.host.state();
         match self.pump.radio.searched_session() {
@@ -156,7 +157,7 @@ impl Driver {
     fn accept(&mut self, now_ms: u64, report: Report) -> Option<Input> {
         match report {
             Report::On { psm } => {
-                // If it was on already, reports may be missing: start afresh.
+                // If the adapter was already on, reports may have been dropped, so reset all state.
                 self.release();
                 self.feed(now_ms, Input::Powered(false));
                 let psm = psm.filter(|_| self.channels);
@@ -221,7 +222,8 @@ impl Driver {
     fn settle(&mut self, now_ms: u64) {
         while let Some(outputs) = self.pump.step(now_ms) {
             let Adapter::On { psm } = self.adapter else { continue };
-            // INFO changes first: under a session's address it must not reveal the beacon.
+            // Update INFO first: it must not reveal the mesh beacon under a payment session's
+            // address.
             let info =
                 Info { psm, unit_bytes_max: UNIT_BYTES_MAX, beacon: self.pump.radio.beacon() };
             if self.info.replace(info) != Some(info) {
@@ -249,12 +251,12 @@ impl Driver {
                 self.host.send(Command::Send { connection, bytes });
             }
             Output::Disconnect { connection } => self.connections.disconnect(connection),
-            // The pump delivers these.
+            // The pump delivers these outputs as events.
             Output::Session { .. } | Output::Link(_) | Output::First { .. } | Output::NoAnswer => {}
         }
     }
 
-    /// Ends everything that the host does for this driver.
+    /// Tells the host to close all connections and to stop scanning and advertising.
     fn release(&mut self) {
         if let Adapter::On { .. } = mem::replace(&mut self.adapter, Adapter::Unknown) {
             self.connections.close_all();
@@ -265,7 +267,7 @@ impl Driver {
     }
 }
 
-/// Also covers a runtime that shuts down under the driver.
+/// Releases the radio even if the runtime shuts down while the driver is running.
 impl Drop for Driver {
     fn drop(&mut self) {
         self.release();

@@ -12,7 +12,7 @@ use crate::error::AdapterError;
 /// The adapter's name in events and errors.
 pub(super) const ADAPTER: &str = "host";
 
-/// A fact from the host.
+/// A radio event that the host application reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Report {
     On { psm: Option<u16> },
@@ -28,7 +28,7 @@ pub(super) enum Report {
     Advertised { is_on_air: bool },
 }
 
-/// A new connection.
+/// Details of a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Connected {
     pub(super) connection: ConnectionId,
@@ -39,7 +39,7 @@ pub(super) struct Connected {
 }
 
 impl Report {
-    /// `None` if the frame is malformed.
+    /// Parses a report frame. Returns `None` if it is malformed.
     pub(super) fn decode(frame: &[u8]) -> Option<Self> {
         let (kind, rest) = frame.split_first()?;
         let (connection, rest) = rest.split_first_chunk()?;
@@ -84,19 +84,19 @@ fn off_reason(number: u32) -> AdapterError {
     }
 }
 
-/// Which advertisements a scan reports.
+/// Selection of the advertisements that a scan reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Filter {
-    /// The host may leave out the hardware filter while the screen is on.
+    /// Mesh nodes. The host may omit the hardware filter while the screen is on.
     Mesh,
     /// A mesh scan that always uses the hardware filter.
     FilteredMesh,
     Session([u8; 16]),
-    /// Any payee's. Android pauses such a scan while the screen is off.
+    /// An unfiltered scan, which finds any payee. Android pauses it while the screen is off.
     Any,
 }
 
-/// An instruction to the host.
+/// A command for the host application to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Advertise { bytes: Vec<u8>, fast: bool, new_address: bool },
@@ -112,7 +112,7 @@ pub(super) enum Command {
 
 impl Command {
     pub(super) fn encode(&self) -> Vec<u8> {
-        // Lossless: every address comes from a report.
+        // The cast is lossless, because every address comes from a report's `u64` field.
         let short = |address: &Address| u128::from_le_bytes(address.0) as u64;
         match self {
             Command::Advertise { bytes, fast, new_address } => {

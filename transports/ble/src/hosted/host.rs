@@ -11,19 +11,21 @@ use crate::hosted::frame::{Command, Report};
 use crate::hosted::nearby::Nearby;
 use crate::hosted::scanner::Scanner;
 
-/// Queue length from which sightings are dropped. Advertisements repeat.
+/// Report queue length at which sightings are dropped. This is safe because advertisements repeat.
 const SIGHTINGS_MAX: usize = 128;
 
-/// Queue length from which received values are dropped (1 MiB). Links retransmit them.
+/// Report queue length at which received values are dropped (1 MiB). Links retransmit them.
 const VALUES_MAX: usize = 512;
 
-/// Queue length at which all connections are closed, so that their reports are no longer needed.
+/// Report queue length above which the queue is discarded and all connections are closed.
 pub(super) const REPORTS_MAX: usize = 4_096;
 
-/// Failures in a row from which scanning or advertising counts as broken. Fewer are common.
+/// Number of consecutive failures at which scanning or advertising counts as broken. Isolated
+/// failures are common.
 const FAILURES_MAX: u32 = 3;
 
-/// The application's end of a hosted radio. Clones share the same radio.
+/// The embedding application's interface to the driver: it passes in reports and takes out
+/// commands. Clones share the same radio.
 #[derive(Clone, Debug, Default)]
 pub struct Host(Arc<Shared>);
 
@@ -32,7 +34,8 @@ struct Shared {
     state: Mutex<State>,
     command_ready: Condvar,
     driver_needed: Notify,
-    /// Locked by the running driver. The system's count of scan starts outlives a driver.
+    /// Locked by the running driver. Kept here because Android's count of scan starts outlives a
+    /// driver.
     scanner: Arc<tokio::sync::Mutex<Scanner>>,
 }
 
@@ -45,16 +48,16 @@ pub(super) struct State {
     pub(super) wake_requested: bool,
     pub(super) scans_on_demand: bool,
     pub(super) forces_filter: bool,
-    /// Failures in a row.
+    /// Number of consecutive scan failures.
     pub(super) scan_failures: u32,
     pub(super) advertising_failures: u32,
-    /// The last `On` or `Off`.
+    /// The last `On` or `Off` report.
     power: Option<Report>,
     attached: bool,
 }
 
 impl Host {
-    /// Passes a frame to the driver without waiting for it. Malformed frames are ignored.
+    /// Passes a report frame to the driver without waiting. Malformed frames are ignored.
     pub fn report(&self, frame: &[u8]) {
         let Some(report) = Report::decode(frame) else {
             return tracing::debug!(bytes = frame.len(), "malformed radio frame ignored");
@@ -77,7 +80,7 @@ impl Host {
         self.0.driver_needed.notify_one();
     }
 
-    /// Blocks until there is a command, and returns its frame.
+    /// Blocks until a command is available, and returns its frame.
     pub fn next_command(&self) -> Vec<u8> {
         let mut state = self.state();
         loop {
@@ -88,48 +91,48 @@ impl Host {
         }
     }
 
-    /// An estimate of the other nodes sighted or connected in the last three minutes.
+    /// Estimates the number of other nodes discovered or connected in the last three minutes.
     pub fn nearby(&self) -> usize {
         self.state().nearby.count(clock::now_ms())
     }
 
-    /// The total number of advertisements received from other nodes.
+    /// Returns the total number of advertisements received from other nodes.
     pub fn sightings(&self) -> u64 {
         self.state().nearby.sightings
     }
 
-    /// Call after deep sleep: processes overdue timers, and starts a mesh scan if the system's limit
-    /// allows. [`Host::is_busy`] is true from this call until that work is done.
+    /// Processes overdue timers and starts a mesh scan if the system's limit allows. Call this
+    /// after deep sleep. [`Host::is_busy`] returns `true` until that work is done.
     pub fn wake(&self) {
         let mut state = self.state();
         state.wake_requested = state.attached;
         self.0.driver_needed.notify_one();
     }
 
-    /// While on, the radio scans for the mesh only after [`Host::wake`], so that the device can sleep.
-    /// It still advertises, accepts connections and searches for payees.
+    /// Restricts mesh scans to those started by [`Host::wake`], so that the device can sleep. The
+    /// radio still advertises, accepts connections and searches for payees.
     pub fn set_scans_on_demand(&self, on_demand: bool) {
         self.state().scans_on_demand = on_demand;
         self.0.driver_needed.notify_one();
     }
 
-    /// While on, mesh scans use the hardware filter even with the screen on, to test it.
+    /// Makes mesh scans use the hardware filter even while the screen is on, to test the filter.
     pub fn set_forces_filter(&self, forces: bool) {
         self.state().forces_filter = forces;
         self.0.driver_needed.notify_one();
     }
 
-    /// Whether the last few scans have all failed.
+    /// Returns whether the last three scans all failed.
     pub fn is_scanning_broken(&self) -> bool {
         self.state().scan_failures >= FAILURES_MAX
     }
 
-    /// Whether the last few attempts to advertise have all failed.
+    /// Returns whether the last three attempts to advertise all failed.
     pub fn is_advertising_broken(&self) -> bool {
         self.state().advertising_failures >= FAILURES_MAX
     }
 
-    /// Whether the radio is scanning, connecting or connected.
+    /// Returns whether the radio is scanning, connecting or connected.
     pub fn is_busy(&self) -> bool {
         let state = self.state();
         state.busy || state.wake_requested
@@ -139,7 +142,7 @@ impl Host {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until no other driver runs.
+    /// Attaches a driver, waiting until the previous one has stopped.
     pub(super) async fn attach(&self) -> OwnedMutexGuard<Scanner> {
         let scanner = self.0.scanner.clone().lock_owned().await;
         self.state().attached = true;
@@ -165,12 +168,13 @@ impl Host {
         self.state().reports.pop_front()
     }
 
-    /// Queues a command. A setting replaces an unread one of its kind, and every other command
-    /// follows from a report, so a stalled host does not make the queue grow.
+    /// Queues a command for the host. An advertising, scan or INFO command replaces an unread one
+    /// of its kind, and all others respond to a report, so the queue stays bounded if the host
+    /// stalls.
     pub(super) fn send(&self, mut command: Command) {
         use Command::{Advertise, Scan, SetInfo, StopAdvertising, StopScan};
         let mut state = self.state();
-        // The command is for an adapter that has gone, and must not reach its successor.
+        // Drop commands for a lost adapter, so that they are not executed once it is back on.
         if state.reports.iter().any(|report| matches!(report, Report::Off(_))) {
             return;
         }
@@ -185,8 +189,8 @@ impl Host {
         self.0.command_ready.notify_one();
     }
 
-    /// Replaces the unread reports by the adapter's state, on which a driver starts afresh, and
-    /// closes the connections that they announced.
+    /// Discards unread reports and closes the connections that they announced. Requeues the last
+    /// power state, from which a driver restarts.
     fn reset(&self, state: &mut State) {
         for report in state.reports.drain(..) {
             if let Report::Connected(connected) = report {

@@ -9,13 +9,13 @@ use std::collections::VecDeque;
 use hundi_transports::ble::contacts::Address;
 use hundi_transports::ble::limits::CONTACTS_MAX;
 
-/// How long a node counts after it was last seen: several mesh scans.
+/// Time for which a node is counted after its last sighting. Spans several mesh scans.
 const RECENT_MS: u64 = 180_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Nearby {
     pub(super) sightings: u64,
-    /// Oldest first.
+    /// Recently seen nodes, oldest first.
     nodes: VecDeque<Node>,
     anonymous_until_ms: u64,
 }
@@ -28,7 +28,7 @@ struct Node {
 }
 
 impl Nearby {
-    /// Records a mesh node.
+    /// Records a sighting of a mesh node.
     pub(super) fn see(&mut self, now_ms: u64, address: Address, id: Option<[u8; 4]>) {
         let id = id.or_else(|| self.nodes.iter().find(|node| node.address == address)?.id);
         self.nodes.retain(|node| node.address != address && (id.is_none() || node.id != id));
@@ -38,7 +38,8 @@ impl Nearby {
         self.nodes.push_back(Node { address, id, until_ms: now_ms + RECENT_MS });
     }
 
-    /// Records a payer or payee. It may be any known node, so it counts only if there is none.
+    /// Records a sighting of a payer or payee. It could be any known node, so it counts only if
+    /// there are none.
     pub(super) fn see_anonymous(&mut self, now_ms: u64) {
         self.anonymous_until_ms = now_ms + RECENT_MS;
     }

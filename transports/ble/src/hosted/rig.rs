@@ -1,4 +1,4 @@
-//! Two hosted drivers wired together by frames, on a simulated clock.
+//! Test harness: two hosted drivers that exchange frames on a simulated clock.
 
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
@@ -11,7 +11,7 @@ use crate::hosted::driver::{self, Driver};
 use crate::hosted::frame::{Command, encode};
 use crate::{Event, Events, Handle};
 
-/// Every report takes effect one tick after its cause.
+/// Length of a simulation step. Every report takes effect one step after its cause.
 const TICK_MS: u64 = 20;
 
 pub(super) struct Phone {
@@ -24,11 +24,11 @@ pub(super) struct Phone {
     log: Vec<(u64, u8)>,
     receiver: Events,
     address: u64,
-    /// The advertisement and its interval.
+    /// The current advertisement and its interval, in milliseconds.
     advertising: Option<(Vec<u8>, u64)>,
-    /// Whether the scan is for a payee, and its session filter.
+    /// The running scan: whether it is for a payee, and its session filter.
     scan: Option<(bool, Vec<u8>)>,
-    /// The address of an attempt that nobody answers.
+    /// Target address of a connection attempt that hangs.
     attempt: Option<u64>,
 }
 
@@ -56,7 +56,7 @@ impl Phone {
         }
     }
 
-    /// When commands of this kind were issued.
+    /// Returns the times at which commands of this kind were issued.
     pub(super) fn times(&self, kind: u8) -> Vec<u64> {
         self.log.iter().filter(|entry| entry.1 == kind).map(|entry| entry.0).collect()
     }
@@ -66,7 +66,7 @@ pub(super) struct Pair {
     pub(super) phones: [Phone; 2],
     pub(super) now_ms: u64,
     pub(super) channels_are_silent: bool,
-    /// Whether each connection, by number, is a channel.
+    /// Whether each connection uses L2CAP, indexed by connection id.
     is_channel: Vec<bool>,
 }
 
@@ -75,7 +75,7 @@ impl Pair {
         Self::seeded(0)
     }
 
-    /// The seed decides, among other things, which phone connects.
+    /// Creates two phones from a seed, which also determines which one connects.
     pub(super) fn seeded(seed: u8) -> Self {
         let phones = [Phone::new(1 << 32, seed), Phone::new(2 << 32, !seed)];
         Pair { phones, now_ms: 0, channels_are_silent: false, is_channel: vec![] }
@@ -181,7 +181,7 @@ impl Pair {
     }
 }
 
-/// Takes the queued commands.
+/// Drains the host's command queue and returns the encoded frames.
 pub(super) fn commands(host: &Host) -> Vec<Vec<u8>> {
     std::mem::take(&mut host.state().commands).iter().map(Command::encode).collect()
 }

@@ -1,8 +1,8 @@
-//! Maps the scans that the radio wants onto those that Android allows.
+//! Maps the scans that the radio requests onto those that Android allows.
 //!
-//! Android silently ignores a sixth start within 30 seconds, and a new filter needs a new start. So
-//! the last start is reserved for a payment, has no filter, and keeps running until another start
-//! is available. It finds any number of further payees without delay.
+//! Android silently ignores a sixth scan start within 30 seconds, and a new filter needs a new
+//! start. The fifth start is therefore reserved for a payment, has no filter, and keeps running
+//! until another start is available. That scan finds any number of further payees without delay.
 
 use std::collections::VecDeque;
 
@@ -11,28 +11,28 @@ use crate::hosted::host::Host;
 
 const STARTS_MAX: usize = 5;
 
-/// Android's 30 seconds, and a margin for the time that a command takes to reach it.
+/// Android's 30-second rate limit window, plus a margin for command latency.
 const WINDOW_MS: u64 = 31_000;
 
-/// When a scan is restarted. Android downgrades one that has run for ten minutes.
+/// Age at which a scan is restarted. Android downgrades a scan that has run for ten minutes.
 const RESTART_MS: u64 = 300_000;
 
-/// The pause after a failed scan, so that a brief fault does not use up every start.
+/// Retry delay after a failed scan, so that a brief fault does not use up every start.
 const RETRY_MS: u64 = 1_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Scanner {
     /// The running scan and its restart time.
     running: Option<(Filter, u64)>,
-    /// When each recent start stops counting.
+    /// Time at which each recent scan start leaves the rate limit window.
     expiries_ms: VecDeque<u64>,
     retry_at_ms: Option<u64>,
-    /// Failed scans in a row.
+    /// Number of consecutive failed scans.
     pub(super) failures: u32,
 }
 
 impl Scanner {
-    /// Brings the host's scan as close to `wanted` as the limits allow.
+    /// Starts or stops the host's scan to match `wanted`, as far as the rate limit allows.
     pub(super) fn update(&mut self, now_ms: u64, wanted: Option<Filter>, host: &Host) {
         self.expiries_ms.retain(|expiry_ms| now_ms < *expiry_ms);
         self.retry_at_ms.take_if(|at_ms| now_ms >= *at_ms);
@@ -65,14 +65,14 @@ impl Scanner {
         }
     }
 
-    /// The scan failed or ended by itself.
+    /// Records that the scan failed or stopped unexpectedly, and delays the next start.
     pub(super) fn lost(&mut self, now_ms: u64) {
         self.retry_at_ms = Some(now_ms + RETRY_MS);
         self.failures = self.failures.saturating_add(1);
         self.forget();
     }
 
-    /// The scan ended with the adapter.
+    /// Marks the scan as stopped without sending a command.
     pub(super) fn forget(&mut self) {
         self.running = None;
     }

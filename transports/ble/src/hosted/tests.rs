@@ -27,7 +27,7 @@ fn message(event: &Event) -> Option<u8> {
     }
 }
 
-/// Phone 0 pays phone 1. Returns the time until the answer.
+/// Makes phone 0 pay phone 1, and returns the milliseconds until the response.
 fn pay(pair: &mut Pair, number: u8) -> u64 {
     let key = LinkKey::from_bytes([number; 32]);
     let session = Session { uuid: [number; 16], key: key.public(), psm: Some(129) };
@@ -44,7 +44,7 @@ fn pay(pair: &mut Pair, number: u8) -> u64 {
     pair.now_ms - started_ms
 }
 
-/// Two phones with a mesh link, and its id at phone 0.
+/// Returns two phones with a mesh link, and the link's id on phone 0.
 fn linked(seed: u8) -> (Pair, LinkId) {
     let mut pair = Pair::seeded(seed);
     pair.input(0, Input::Hold([1; 32]));
@@ -53,7 +53,7 @@ fn linked(seed: u8) -> (Pair, LinkId) {
     (pair, link)
 }
 
-/// Phone 0 is connecting to address 9, which does not answer.
+/// Returns two phones, with phone 0 connecting to address 9, which never responds.
 fn stuck() -> Pair {
     let mut pair = Pair::new();
     pair.phones[0].host.report(&encode(b's', 0, 9, 0, &Advertisement::Bare.encode()));
@@ -256,7 +256,7 @@ fn on_demand_radio_scans_once_per_wake_and_still_syncs_with_a_sleeping_peer() {
         let mut pair = Pair::seeded(seed);
         pair.phones.iter().for_each(|phone| phone.host.set_scans_on_demand(true));
         pair.input(0, Input::Hold([1; 32]));
-        // The wake-up falls into the last second of a scan that the radio had planned.
+        // The wake-up falls in the last second of a scan that the radio had scheduled.
         pair.run(51_000);
         assert!(pair.phones.iter().all(|it| it.times(b'S').is_empty() && !it.host.is_busy()));
         pair.phones[0].host.wake();

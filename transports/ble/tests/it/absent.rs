@@ -1,5 +1,5 @@
-//! Without a bus the driver says what is missing, goes on trying without haste, answers what it can,
-//! and stops.
+//! Tests that without D-Bus the driver reports the error once, keeps handling commands and stops
+//! cleanly.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ fn without_a_bus_it_says_so_goes_on_and_stops() {
         let first = next(&mut events).await.unwrap();
         let Event::Off(error @ AdapterError::NoBus { .. }) = first else { panic!("{first:?}") };
         assert!(error.to_string().ends_with("start dbus-daemon"), "{error}");
-        // Nobody can be paid, and that is said in time; that there is no bus is said once.
+        // The payment times out, and the missing bus is not reported a second time.
         let session = Session { uuid: [1; 16], key: [2; 32], psm: None };
         handle.pay(session, vec![3; 200], 1_500).await.unwrap();
         assert_eq!(next(&mut events).await, Some(Event::NoAnswer));

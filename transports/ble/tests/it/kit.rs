@@ -1,4 +1,4 @@
-//! A system bus of the test's own, and what is expected of events.
+//! Test support: a private D-Bus daemon, and functions that wait for events.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
@@ -8,7 +8,7 @@ use hundi_transport_ble::{Event, Events};
 use hundi_transports::conformance::PATIENCE;
 use tokio::time::{sleep, timeout};
 
-/// Where bluer and D-Bus look for the system bus.
+/// Environment variable from which bluer and libdbus read the system bus address.
 const BUS: &str = "DBUS_SYSTEM_BUS_ADDRESS";
 
 const CONFIGURATION: &str = r#"<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-BUS Bus Configuration 1.0//EN"
@@ -17,7 +17,7 @@ const CONFIGURATION: &str = r#"<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D
 <policy context="default"><allow send_destination="*" eavesdrop="true"/><allow eavesdrop="true"/>
 <allow own="*"/></policy></busconfig>"#;
 
-/// A bus; gone when dropped.
+/// A private `dbus-daemon` process, killed on drop.
 struct Bus {
     daemon: Child,
     address: String,
@@ -47,8 +47,8 @@ impl Drop for Bus {
     }
 }
 
-/// Runs a test in a process whose system bus is at this address, because that is part of a
-/// process's environment; `name` is the test's own.
+/// Runs the test in a child process whose system bus is at `address`, because the address comes
+/// from the environment. `name` must be the calling test's full path.
 pub(crate) fn run_at(address: &str, name: &str, work: impl Future<Output = ()>) {
     if std::env::var(BUS).is_ok_and(|bus| bus == address) {
         return tokio::runtime::Runtime::new().unwrap().block_on(work);
@@ -56,7 +56,8 @@ pub(crate) fn run_at(address: &str, name: &str, work: impl Future<Output = ()>) 
     run_inside(address, name);
 }
 
-/// Runs a test in a process with a system bus of its own.
+/// Runs the test in a child process with a private system bus. `name` must be the calling test's
+/// full path.
 pub(crate) fn run_on_a_bus(name: &str, work: impl Future<Output = ()>) {
     const INSIDE: &str = "HUNDI_TEST_INSIDE";
     if std::env::var(INSIDE).is_ok() {
@@ -89,12 +90,12 @@ fn check(output: &std::process::Output) {
     assert!(output.status.success() && out.contains("1 passed"), "{out}{error}");
 }
 
-/// The next event, which must come.
+/// Waits for the next event, and panics on timeout.
 pub(crate) async fn next(events: &mut Events) -> Option<Event> {
     timeout(PATIENCE, events.next()).await.expect("an event")
 }
 
-/// The first of the next events that is one of these.
+/// Skips events until `pick` returns a value.
 pub(crate) async fn wait_for<T>(
     events: &mut Events,
     mut pick: impl FnMut(Event) -> Option<T>,
@@ -107,7 +108,7 @@ pub(crate) async fn wait_for<T>(
     }
 }
 
-/// Looks until it holds.
+/// Polls until the condition holds, and panics on timeout.
 pub(crate) async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let looking = async {
         while !holds() {

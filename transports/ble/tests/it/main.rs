@@ -1,5 +1,5 @@
-//! The driver where there is no Bluetooth: without a bus, and before a stand-in for BlueZ's daemon.
-//! Real daemons and controllers are the rig's part.
+//! Integration tests of the BlueZ driver without Bluetooth hardware: with no D-Bus, and against a
+//! mock daemon. `hundi-testnet ble` covers real daemons and controllers.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod absent;

@@ -1,4 +1,4 @@
-//! The driver before a stand-in for BlueZ's daemon, on a bus of the test's own. Needs dbus-daemon.
+//! Tests of the driver against a mock BlueZ daemon on a private bus. Requires `dbus-daemon`.
 
 mod bluez;
 mod central;

@@ -15,7 +15,7 @@ use crate::limits::GOSSIP_PENDING_MAX;
 
 use super::{Owner, order};
 
-/// Gossip messages that the driver has not judged yet, oldest first.
+/// Gossip messages that await the driver's validation, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct PendingGossip {
     sources: HashMap<MessageId, PeerId>,
@@ -23,7 +23,7 @@ pub(super) struct PendingGossip {
 }
 
 impl PendingGossip {
-    /// Remembers who brought a message. Returns the oldest one if there are too many.
+    /// Records a message's sender. Evicts and returns the oldest message if the table is full.
     fn insert(&mut self, message: MessageId, source: PeerId) -> Option<(MessageId, PeerId)> {
         if self.sources.insert(message, source).is_none() {
             self.order.push_back(message);
@@ -67,7 +67,7 @@ impl Owner {
         let now = self.now();
         let link = self.links.get_mut(&source).filter(|link| link.up);
         let Some(link) = link else {
-            // It arrived with the end of its link.
+            // The sender's link has already closed.
             self.report(id, source, MessageAcceptance::Ignore);
             return;
         };
@@ -109,7 +109,7 @@ impl Owner {
     fn report(&mut self, message: MessageId, source: PeerId, acceptance: MessageAcceptance) {
         let id = gossipsub::MessageId::from(message.0.to_vec());
         let gossip = self.swarm.behaviour_mut().gate.gossip();
-        // False if gossipsub has forgotten the message by now.
+        // Returns false if the message has already left gossipsub's cache.
         let _ = gossip.report_message_validation_result(&id, &source, acceptance);
     }
 }

@@ -24,7 +24,7 @@ impl Owner {
     pub(super) fn judge(&mut self, waiting: PendingAdmission) {
         let connection = self.connections.get(&waiting.connection);
         let Some(connection) = connection.filter(|connection| !connection.closed) else {
-            // The connection is gone; its task sees that from the answer that never comes.
+            // The connection has closed. Dropping the reply channel tells its task.
             return;
         };
         let (peer, remote, dial) = (connection.peer, connection.remote, connection.dial);
@@ -35,7 +35,8 @@ impl Owner {
             Some(Admission::NotReachable)
         } else if let Some(older) = self.links.get(&peer) {
             if self.me.to_bytes() > peer.to_bytes() {
-                // The other end decides, and it wants this one: it has lost the older link.
+                // The peer has the lower id and accepted this stream, so it must have lost the
+                // older link.
                 order(older, CloseReason::Replaced);
                 self.swarm.close_connection(older.connection);
                 self.waiting.insert(peer, waiting);
@@ -64,7 +65,7 @@ impl Owner {
                 Judgement::Admit(admitted)
             }
         };
-        // If the task is gone, its report of the end is on the way.
+        // If the task has exited, its `Ended` report is already queued.
         let _ = waiting.reply.send(judgement);
     }
 
@@ -132,7 +133,7 @@ impl Owner {
         }
     }
 
-    /// Forgets the link of a connection, if it has one.
+    /// Removes the connection's link and schedules redials. Returns whether it had a link.
     fn forget_link(&mut self, id: ConnectionId, outcome: Outcome) -> bool {
         let found = self.links.iter().find(|(_, link)| link.connection == id);
         let Some(peer) = found.map(|(peer, _)| *peer) else {
@@ -144,7 +145,8 @@ impl Owner {
                 Outcome::WasLink(CloseReason::ClosedHere | CloseReason::ClosedThere)
                     | Outcome::Refused(Admission::Full)
             );
-            // A listed peer may have dialled this node as a mere neighbour, and rotated it out.
+            // A configured peer may have dialled this node as an ordinary mDNS neighbour and then
+            // rotated the link out, which is not an eviction.
             let may_be_rotation = outcome == Outcome::WasLink(CloseReason::ClosedThere)
                 && self.connections.get(&id).is_some_and(|connection| {
                     connection.dial.is_none()

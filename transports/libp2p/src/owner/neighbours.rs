@@ -1,6 +1,6 @@
-//! mDNS neighbours: announcements, those that did not fit the table, and the rotation of links.
+//! mDNS neighbours: announcements, table overflow and the rotation of links.
 //!
-//! [`Targets`](crate::targets::Targets) decides whom to dial and when.
+//! [`Targets`](crate::targets::Targets) decides which addresses to dial and when.
 
 use std::collections::BTreeSet;
 
@@ -43,8 +43,8 @@ impl Owner {
         self.mark_linked();
     }
 
-    /// Returns some displaced neighbours to the table. libp2p reports each neighbour only once, so
-    /// they are read from its cache.
+    /// Re-adds a batch of neighbours that were displaced from the full table. libp2p reports each
+    /// neighbour only once, so they are read from its cache.
     pub(super) fn readmit_displaced(&mut self) {
         if self.readmit_at.take_if(|at| *at <= Instant::now()).is_none() {
             return;
@@ -63,7 +63,7 @@ impl Owner {
         }
         let mut found = Vec::new();
         for peer in missing {
-            // The cache's only lookup of addresses. It opens no connection.
+            // This is the only way to read addresses from the cache. It opens no connection.
             let unused = ConnectionId::new_unchecked(usize::MAX);
             let addresses =
                 mdns.handle_pending_outbound_connection(unused, Some(peer), &[], Endpoint::Dialer);
@@ -72,7 +72,7 @@ impl Owner {
         self.discover(found);
     }
 
-    /// Closes the oldest link to a neighbour if it is another neighbour's turn.
+    /// Closes the oldest neighbour link when a waiting neighbour is due to get its slot.
     pub(super) fn rotate(&mut self) {
         let Some(address) = self.targets.take_rotation(self.now()) else {
             return;

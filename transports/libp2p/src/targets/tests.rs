@@ -64,7 +64,7 @@ fn a_link_that_ends_at_once_is_dialled_less_and_less_often() {
 fn an_address_lives_as_long_as_anybody_announces_it() {
     let (mut targets, now) = (Targets::default(), Duration::ZERO);
     let [before, after] = [PeerId::random(), PeerId::random()];
-    // Started again at the same address, under another name.
+    // The node restarts at the same address with a new peer id.
     targets.discovered(now, address(7), before, 0);
     targets.discovered(now, address(7), after, 0);
     targets.expired(now, address(7), &before);
@@ -105,7 +105,7 @@ fn peers_are_dialled_and_exclude_nobody() {
 const START: Duration = Duration::ZERO;
 const SECOND: Duration = Duration::from_secs(1);
 
-/// A node that has discovered neighbours on ports 1 to `count`.
+/// Returns a scheduler that has discovered neighbours on ports 1 to `count`.
 fn crowd(count: usize) -> Targets {
     let mut targets = Targets::default();
     for port in 1..=u16::try_from(count).unwrap() {
@@ -114,7 +114,7 @@ fn crowd(count: usize) -> Targets {
     targets
 }
 
-/// Lets every dial that is due succeed.
+/// Completes every due dial successfully and returns the addresses.
 fn connect_due(targets: &mut Targets, now: Duration) -> Vec<SocketAddr> {
     let due = targets.take_due(now);
     due.iter().for_each(|address| targets.dial_succeeded(now, *address));
@@ -126,7 +126,7 @@ fn evict(targets: &mut Targets, now: Duration, address: SocketAddr, peer: PeerId
     targets.evicted(now, address, peer, u16::MAX / 2);
 }
 
-/// A node that `peer`, listed on port 1, has just evicted.
+/// Returns a scheduler that was just evicted by `peer`, a configured peer on port 1.
 fn evicted_by_listed(peer: PeerId) -> Targets {
     let mut targets = Targets::default();
     targets.set_peers(START, list(&[1]).unwrap());

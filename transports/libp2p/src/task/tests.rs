@@ -9,7 +9,7 @@ use tokio_util::compat::TokioAsyncReadCompatExt;
 
 use super::*;
 
-/// The other end of the pipe, and what the task tells its owner and its driver.
+/// Test fixture: the peer's end of the pipe, and the task's channels to the owner task and driver.
 struct Rig {
     pipe: DuplexStream,
     events: mpsc::Receiver<Event>,
@@ -18,7 +18,8 @@ struct Rig {
     window: mpsc::Sender<Vec<u8>>,
 }
 
-/// Starts a task that decides (or follows) and whose owner admits everything.
+/// Starts a stream task whose admission requests always succeed. `decides` gives it the lower peer
+/// id.
 fn rig(decides: bool, limits: Limits) -> Rig {
     let (mut me, mut peer) = (PeerId::random(), PeerId::random());
     if (me.to_bytes() < peer.to_bytes()) != decides {
@@ -78,7 +79,7 @@ fn honest_opening() -> Vec<u8> {
 }
 
 impl Rig {
-    /// Opens honestly, up to the link; both orders of the admissions work for the other end.
+    /// Completes a valid handshake as the peer, whichever side sends its admission first.
     async fn open(&mut self) {
         self.pipe.write_all(&honest_opening()).await.unwrap();
         self.pipe.write_all(&framed(&[0])).await.unwrap();
@@ -95,7 +96,7 @@ impl Rig {
         body
     }
 
-    /// The reason of the link's end, after the messages before it.
+    /// Waits for `LinkDown`, and returns the preceding messages and the close reason.
     async fn down(&mut self) -> (Vec<Vec<u8>>, CloseReason) {
         let mut messages = Vec::new();
         loop {
@@ -218,7 +219,8 @@ async fn bytes_come_in_at_their_rate() {
     for _ in 0..12 {
         assert!(matches!(rig.events.recv().await, Some(Event::Message { .. })));
     }
-    // Two at once, the others one per second; each pays for itself before the next.
+    // The burst covers two messages, then the rate allows one per second. Each delay follows its
+    // message.
     assert_eq!(began.elapsed().as_secs(), 9);
 }
 
@@ -231,7 +233,7 @@ async fn an_order_to_close_is_polite_and_has_an_end() {
     assert_eq!(signal::decode(&rig.frame().await), Ok(Signal::Message(vec![5; 3])));
     let goodbye = Signal::Goodbye(Farewell::Closed);
     assert_eq!(signal::decode(&rig.frame().await), Ok(goodbye));
-    // The other end does not answer.
+    // The peer never responds to the goodbye.
     let began = Instant::now();
     assert_eq!(rig.down().await, (vec![], CloseReason::ClosedHere));
     assert!(began.elapsed() <= GOODBYE_TIMEOUT);

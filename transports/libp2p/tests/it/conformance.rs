@@ -1,4 +1,4 @@
-//! The suite for all links, over TCP on loopback through a path that can be disturbed.
+//! Runs the link conformance suite over loopback TCP, through a fault-injecting proxy.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -71,8 +71,8 @@ impl Rig for TcpRig {
         self.proxies[&(from, to)].garble();
     }
 
-    /// The send window, the yamux window (which grows while a reader is quick), the system's
-    /// sockets on both sides of the proxy, and the events that wait for the driver.
+    /// Covers the send queue, the Yamux window (which grows with a fast reader), the socket buffers
+    /// on both sides of the proxy, and the event queue.
     fn backlog_bytes_max() -> usize {
         32 * 1024 * 1024
     }

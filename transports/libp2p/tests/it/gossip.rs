@@ -1,4 +1,4 @@
-//! Gossip: nothing goes further before its verdict, copies collapse, limits hold.
+//! Tests of gossip validation, deduplication and limits.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use hundi_transports::rate::Rate;
 
 use crate::kit::{Node, link, loopback, patient};
 
-/// Lets `from` say something new again and again until `to` has heard it through `between`, which
-/// proves that all three know of each other.
+/// Publishes probe messages at `from` until one reaches `to` through `between`, which proves that
+/// the subscriptions have propagated.
 async fn carry(from: &mut Node, between: &mut Node, to: &mut Node) {
     let saying = async {
         for number in 0_u32.. {
@@ -35,7 +35,7 @@ async fn carry(from: &mut Node, between: &mut Node, to: &mut Node) {
     }
 }
 
-/// Takes gossip until the one with these bytes, passing over what `carry` left behind.
+/// Waits for the gossip message `wanted` and applies `verdict`, skipping leftover probe messages.
 async fn hear(node: &mut Node, wanted: &[u8], verdict: Option<Acceptance>) {
     loop {
         let (message, _, bytes) = node.gossip().await;
@@ -53,15 +53,14 @@ async fn hear(node: &mut Node, wanted: &[u8], verdict: Option<Acceptance>) {
 
 #[tokio::test]
 async fn only_what_is_accepted_goes_further() {
-    // Three nodes in a line: the first and the last know only the one in the middle.
+    // Three nodes in a line: A and C are linked only to B.
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let mut c = Node::start(loopback()).await;
     link(&mut a, &mut b).await;
     link(&mut c, &mut b).await;
     carry(&mut a, &mut b, &mut c).await;
     carry(&mut c, &mut b, &mut a).await;
-    // Messages that go no further, and at last one that does: what would have come has to come
-    // before it.
+    // Publish the accepted message last: any wrongly forwarded message would arrive before it.
     for (text, verdict) in [
         (&b"ignored"[..], Some(Acceptance::Ignore)),
         (b"rejected", Some(Acceptance::Reject)),
@@ -72,7 +71,7 @@ async fn only_what_is_accepted_goes_further() {
         hear(&mut b, text, verdict).await;
     }
     hear(&mut c, b"accepted", Some(Acceptance::Accept)).await;
-    // And back the other way, where C's own word reaches A through B.
+    // In the reverse direction, C's message reaches A through B.
     c.publish(b"answer").await;
     hear(&mut b, b"answer", Some(Acceptance::Accept)).await;
     hear(&mut a, b"answer", Some(Acceptance::Accept)).await;
@@ -109,7 +108,7 @@ async fn ten_peers_all_hear_each_other() {
     for _ in 0..10 {
         nodes.push(Node::start(loopback()).await);
     }
-    // A ring and nothing else: every message has to be carried.
+    // Link the nodes in a ring only, so that messages must be relayed.
     for number in 0..nodes.len() {
         let next = nodes[(number + 1) % nodes.len()].address;
         nodes[number].handle.dial(next).await.unwrap();
@@ -127,8 +126,8 @@ async fn ten_peers_all_hear_each_other() {
             let mut heard = BTreeSet::from([own]);
             let all_heard = barrier.wait();
             tokio::pin!(all_heard);
-            // Says something new every now and then, because neighbours further on may not know of
-            // each other at first, and carries for others until everyone has heard everyone.
+            // Publish repeatedly, because subscriptions may not have propagated yet. Keep relaying
+            // until every node has received a message from every other.
             let mut round = 0_u32;
             let mut again = tokio::time::interval(Duration::from_millis(50));
             loop {
@@ -171,7 +170,7 @@ async fn a_flooder_is_ignored_above_its_rate() {
         }
     }
     slow.gossip().await;
-    // The link itself is not slowed down.
+    // The gossip limit does not delay ordinary messages on the link.
     flooder.handle.send(at_flooder.link, vec![1]).await.unwrap();
     slow.message(at_slow.link).await;
     let events = slow.stop().await;

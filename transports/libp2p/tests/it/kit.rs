@@ -1,4 +1,4 @@
-//! What the tests share: nodes on loopback, and waiting for events without deciding by time.
+//! Test support: nodes on loopback, and functions that wait for events instead of sleeping.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -17,7 +17,7 @@ pub(crate) fn loopback() -> Config {
     Config::new("test", vec!["127.0.0.1:0".parse().unwrap()])
 }
 
-/// A node, its address, and events that were read past.
+/// A test node, with its listen address and a buffer of skipped events.
 pub(crate) struct Node {
     pub(crate) handle: Handle,
     pub(crate) address: SocketAddr,
@@ -35,7 +35,7 @@ impl Node {
         Node { handle, address, events, skipped: VecDeque::new() }
     }
 
-    /// The next event, or `None` after the end.
+    /// Returns the next event, or `None` once the node has stopped.
     pub(crate) async fn next(&mut self) -> Option<Event> {
         match self.skipped.pop_front() {
             Some(event) => Some(event),
@@ -43,7 +43,7 @@ impl Node {
         }
     }
 
-    /// The first event that `pick` takes; the others stay for later.
+    /// Waits for the first event for which `pick` returns a value, and buffers the others.
     pub(crate) async fn find<T>(
         &mut self,
         what: &str,
@@ -97,7 +97,7 @@ impl Node {
         self.find("gossip", pick).await
     }
 
-    /// Answers every gossip message with `verdict` until one with these bytes came.
+    /// Validates every gossip message with `verdict` until `wanted` arrives.
     pub(crate) async fn judge_until(&mut self, wanted: &[u8], verdict: Acceptance) {
         loop {
             let (message, _, bytes) = self.gossip().await;
@@ -108,7 +108,7 @@ impl Node {
         }
     }
 
-    /// Publishes, trying again while nobody listens yet.
+    /// Publishes a gossip message, retrying until a peer has subscribed.
     pub(crate) async fn publish(&self, bytes: &[u8]) {
         let publishing = async {
             while let Err(error) = self.handle.publish(bytes.to_vec()).await {
@@ -119,12 +119,12 @@ impl Node {
         patient("publish", publishing).await;
     }
 
-    /// Everything that came so far, without waiting for more.
+    /// Returns the events that were skipped so far.
     pub(crate) fn seen(&self) -> &VecDeque<Event> {
         &self.skipped
     }
 
-    /// Stops the node and returns the rest of its events.
+    /// Stops the node and returns its remaining events.
     pub(crate) async fn stop(mut self) -> Vec<Event> {
         self.handle.stop().await;
         let mut events = Vec::new();
@@ -135,7 +135,7 @@ impl Node {
     }
 }
 
-/// `from` dials `to`; both wait for their link.
+/// Makes `from` dial `to`, and waits until the link is up on both.
 pub(crate) async fn link(from: &mut Node, to: &mut Node) -> (LinkInfo, LinkInfo) {
     from.handle.dial(to.address).await.unwrap();
     (from.up().await, to.up().await)

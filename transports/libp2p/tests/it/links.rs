@@ -1,4 +1,4 @@
-//! One link per pair of peers, limits, and strangers.
+//! Tests of link deduplication, limits and invalid peers.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use tokio::net::{TcpSocket, TcpStream};
 
 use crate::kit::{Node, link, loopback, patient};
 
-/// The links that are up, by the events seen and the rest of them.
+/// Returns the links that are still up after `events`, and asserts that no two overlapped.
 fn links_up(events: &[Event]) -> Vec<LinkId> {
     let mut up = Vec::new();
     for event in events {
@@ -38,7 +38,7 @@ async fn both_dialling_at_once_end_in_one_link() {
         let (at_one, at_two) = (one.up().await, two.up().await);
         assert_eq!(at_one.handshake_hash, at_two.handshake_hash, "the same link");
         assert_ne!(at_one.initiator, at_two.initiator);
-        // Whatever else comes of the dials comes before a round trip over the link is done twice.
+        // Two round trips give the other dials time to finish.
         for _ in 0..2 {
             one.handle.send(at_one.link, vec![1]).await.unwrap();
             two.message(at_two.link).await;
@@ -60,7 +60,7 @@ async fn both_dialling_at_once_end_in_one_link() {
 async fn a_second_dial_makes_no_second_link() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_one, at_two) = link(&mut one, &mut two).await;
-    // By its known address, and by one that nobody knows to be the same peer.
+    // Dial the peer's known address, and a proxy address that leads to the same peer.
     let alias = hundi_transports::conformance::proxy::Proxy::new(two.address).await;
     one.handle.dial(two.address).await.unwrap();
     one.handle.dial(alias.address).await.unwrap();
@@ -114,7 +114,7 @@ async fn two_networks_never_mix() {
 #[tokio::test]
 async fn dialling_nobody_says_so() {
     let mut node = Node::start(loopback()).await;
-    // Bound, so that no other test listens there.
+    // Bind the port without listening, so that no other test can use it.
     let nobody = TcpSocket::new_v4().unwrap();
     nobody.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     for address in [nobody.local_addr().unwrap(), node.address, "127.0.0.1:0".parse().unwrap()] {
@@ -176,8 +176,8 @@ async fn a_link_brings_no_more_than_its_rate() {
         }
     };
     tokio::join!(sending, receiving);
-    // The last message has to wait for all before it but the burst and itself. A slow machine only
-    // adds to that.
+    // The last message waits for all earlier ones except the burst. A slow machine only adds to
+    // this lower bound.
     let least = Duration::from_millis(1000 * (COUNT - rate.burst - 1) / rate.per_second);
     assert!(began.elapsed() >= least, "{:?} of at least {least:?}", began.elapsed());
 }
@@ -194,7 +194,7 @@ async fn an_address_opens_no_more_connections_than_its_rate() {
         let hello = b"\x13/multistream/1.0.0\n";
         let _ = stream.write_all(hello).await;
         let mut answer = [0; 20];
-        // A refused connection is closed without a word.
+        // A refused connection is closed without a response.
         if patient("an answer", stream.read_exact(&mut answer)).await.is_ok() {
             greeted += 1;
         }

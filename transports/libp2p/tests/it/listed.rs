@@ -1,4 +1,4 @@
-//! Which links count as being with a listed peer.
+//! Tests of `Handle::is_listed`, which identifies links with configured peers.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -32,7 +32,7 @@ async fn inbound_link_follows_the_current_peers_but_not_the_reach_list() {
 
 #[tokio::test]
 async fn stated_address_counts_only_once_dialled() {
-    // It listens on 127.0.0.2, but its connections come from 127.0.0.1.
+    // The peer listens on 127.0.0.2, but its connections come from 127.0.0.1.
     let listen = vec![SocketAddr::from(([127, 0, 0, 2], 0))];
     let mut there = Node::start(Config { listen, ..loopback() }).await;
     let mut here = Node::start(loopback()).await;

@@ -1,5 +1,4 @@
-//! Public-interface tests over real TCP: on loopback, and for mDNS in network namespaces of their
-//! own.
+//! Integration tests over real TCP: on loopback, and in private network namespaces for mDNS.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod conformance;

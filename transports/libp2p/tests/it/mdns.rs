@@ -1,8 +1,8 @@
-//! Two nodes find each other with mDNS, in two network namespaces joined by a virtual cable.
+//! Tests of mDNS discovery between two network namespaces joined by a veth pair.
 //!
-//! libp2p leaves loopback out of mDNS, and tests do not announce themselves on the machine's own
-//! network, so this needs the right to make namespaces: root and the `ip` command. Where these
-//! lack the test fails and names them.
+//! libp2p excludes loopback from mDNS, and tests must not announce themselves on the machine's real
+//! network. Creating namespaces requires root and the `ip` command; without them the tests fail
+//! with an explanation.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -15,7 +15,7 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::kit::Node;
 
-/// Two namespaces with a cable between them; gone when dropped.
+/// Two network namespaces joined by a veth pair, deleted on drop.
 struct Cable {
     names: [String; 2],
 }
@@ -44,13 +44,13 @@ impl Cable {
             ip(&format!("-n {name} address add 192.0.2.{host}/24 dev eth0"));
             ip(&format!("-n {name} link set lo up"));
             ip(&format!("-n {name} link set eth0 up"));
-            // Multicast needs a route, as every machine on a LAN has.
+            // Multicast needs a route, so add a default one as on a real LAN.
             ip(&format!("-n {name} route add default dev eth0"));
         }
         cable
     }
 
-    /// Runs `work` on a thread that lives in one of the namespaces.
+    /// Runs `work` on a new thread inside one of the namespaces.
     fn on<T: Send + 'static>(
         &self,
         side: usize,
@@ -61,7 +61,7 @@ impl Cable {
         std::thread::spawn(move || {
             let kind = Some(LinkNameSpaceType::Network);
             move_into_link_name_space(namespace.as_fd(), kind).unwrap();
-            // One thread: all its sockets are made here.
+            // Use a single-threaded runtime, so that all sockets are created in this namespace.
             let runtime =
                 tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             let _ = sender.send(runtime.block_on(work));
@@ -107,7 +107,7 @@ fn two_nodes_on_one_lan_find_each_other() {
     assert_ne!(infos[0].initiator, infos[1].initiator);
     leave.send(true).unwrap();
     for side in &sides {
-        // Whoever is found by both its dials still gets one link only.
+        // Both nodes discover and dial each other, but only one link may result.
         assert_eq!(found(side), 0, "a second link");
     }
 }
@@ -118,8 +118,7 @@ fn a_reach_list_hides_whom_mdns_finds_and_without_mdns_nobody_is_found() {
     let cable = Cable::new("hide");
     let listen: Vec<std::net::SocketAddr> = vec!["192.0.2.2:7001".parse().unwrap()];
     let wanted: ReachList = listen.iter().copied().collect();
-    // On the other side: one node that announces itself and is not listed, and the listed one,
-    // which does not announce itself.
+    // The second namespace has two nodes: an unlisted one with mDNS, and the listed one without.
     let other = cable.on(1, async move {
         let announced = vec!["192.0.2.2:7002".parse().unwrap()];
         let _loud = Node::start(Config { mdns: true, ..Config::new("lan", announced) }).await;
@@ -136,7 +135,7 @@ fn a_reach_list_hides_whom_mdns_finds_and_without_mdns_nobody_is_found() {
         let config = Config { mdns: true, reach: Some(wanted), ..Config::new("lan", listen) };
         let mut node = Node::start(config).await;
         let listed = node.up().await;
-        // Once the list is gone, the announced node is found as well.
+        // Removing the reach list makes the node link with the mDNS neighbour too.
         node.handle.set_reach(None).await.unwrap();
         let announced = node.up().await;
         assert_ne!(listed.link, announced.link);

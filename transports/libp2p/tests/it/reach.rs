@@ -1,4 +1,5 @@
-//! Reach lists: villages, and a courier who walks between them.
+//! Tests of reach lists, the address allowlists that simulate separate villages and a courier
+//! between them.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -28,17 +29,17 @@ async fn a_courier_walks_from_one_village_to_the_other() {
     assert_eq!(at_one.handshake_hash, at_courier.handshake_hash);
     courier.publish(b"here").await;
     one.judge_until(b"here", Acceptance::Accept).await;
-    // The courier leaves; the village still looks for it.
+    // The courier leaves the first village, which keeps dialling it.
     courier.handle.set_reach(reach(&[nodes[1]])).await.unwrap();
     assert_eq!(courier.down(at_courier.link).await, CloseReason::NotReachable);
     assert_ne!(one.down(at_one.link).await, CloseReason::Silent, "it is told");
-    // Only when the other village looks as well do they meet.
+    // The courier links with the second village only once both list each other.
     two.handle.set_reach(reach(&[nodes[2]])).await.unwrap();
     let (at_two, at_courier) = (two.up().await, courier.up().await);
     assert_eq!(at_two.handshake_hash, at_courier.handshake_hash);
     courier.handle.send(at_courier.link, b"carried".to_vec()).await.unwrap();
     assert_eq!(two.message(at_two.link).await, b"carried");
-    // And back.
+    // The courier returns to the first village.
     courier.handle.set_reach(reach(&[nodes[0]])).await.unwrap();
     two.down(at_two.link).await;
     let (at_one, at_courier) = (one.up().await, courier.up().await);
@@ -81,7 +82,7 @@ async fn a_whole_village_finds_itself_with_one_link_per_pair() {
     }
     let all: BTreeSet<SocketAddr> = nodes.iter().map(|node| node.address).collect();
     for node in &nodes {
-        // Its own address among them is no one to dial.
+        // The list includes the node's own address, which it must not dial.
         node.handle.set_reach(Some(all.clone())).await.unwrap();
     }
     let mut ends = std::collections::BTreeMap::<_, usize>::new();

@@ -1,4 +1,4 @@
-//! Redialling after an eviction or a restart.
+//! Tests of redialling after an eviction or a restart.
 
 use std::time::Duration;
 
@@ -7,7 +7,8 @@ use hundi_transports::link::CloseReason;
 
 use crate::kit::{Node, link, loopback};
 
-/// Several ordinary redials long. A slow machine only makes fewer attempts in it.
+/// Observation period, long enough for several ordinary redials. A slow machine only makes fewer
+/// attempts in it.
 const QUIET: Duration = Duration::from_secs(1);
 
 async fn assert_no_new_link(node: Node) {

@@ -1,5 +1,5 @@
-//! A peer that speaks libp2p but never asks for a link: it hears no gossip, its gossip is not
-//! heard, and its connection is not kept.
+//! Tests that a libp2p peer that never opens a link can neither receive nor send gossip, and is
+//! disconnected.
 
 use futures::StreamExt;
 use hundi_transport_libp2p::{Acceptance, Event};
@@ -10,7 +10,7 @@ use libp2p::{Multiaddr, Swarm, SwarmBuilder, noise, tcp, yamux};
 
 use crate::kit::{Node, link, loopback, patient};
 
-/// A swarm that speaks this network's gossip and nothing else.
+/// Builds a swarm that supports only this network's gossip protocol.
 fn eavesdropper() -> Swarm<gossipsub::Behaviour> {
     let config = gossipsub::ConfigBuilder::default()
         .protocol_id_prefix("/hundi/gossip/test")
@@ -40,7 +40,7 @@ async fn without_a_link_there_is_no_gossip() {
     stranger.dial(address).unwrap();
     let mut number = 0_u32;
     let mut talk = tokio::time::interval(std::time::Duration::from_millis(100));
-    // The node closes a connection on which no link is asked for.
+    // The node eventually closes a connection that opens no link stream.
     let listening = async {
         loop {
             tokio::select! {

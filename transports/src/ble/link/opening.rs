@@ -9,7 +9,7 @@ use crate::frame;
 use crate::link::CloseReason;
 use crate::signal::{self, Signal};
 
-/// What a responder needs until it knows which handshake it is in.
+/// Responder state until the hello has selected the handshake pattern.
 #[derive(Debug)]
 pub(super) struct Responder {
     network: Vec<u8>,
@@ -19,7 +19,7 @@ pub(super) struct Responder {
 }
 
 impl Link {
-    /// The central's end.
+    /// Creates the central's end of a link, and queues the hello and first handshake message.
     pub fn initiate(now_ms: u64, setting: &Setting<'_>, callee: Callee) -> Self {
         let (pattern, key) = match &callee {
             Callee::Stranger => (Pattern::Stranger, None),
@@ -52,7 +52,8 @@ impl Link {
         link
     }
 
-    /// The peripheral's end, which answers strangers, and payers if a session is open.
+    /// Creates the peripheral's end of a link. It accepts mesh peers, and also payers if `session`
+    /// is given.
     pub fn respond(
         now_ms: u64,
         setting: &Setting<'_>,
@@ -98,7 +99,7 @@ impl Link {
         }
     }
 
-    /// The other end's handshake message was good; what it carried is looked at.
+    /// Handles the payload of a valid handshake message, and replies if it is this end's turn.
     pub(super) fn on_handshake(&mut self, now_ms: u64, payload: Vec<u8>) {
         let pattern = self.hello.map(|hello| hello.pattern);
         let Stage::Handshake(handshake) = &self.stage else {
@@ -106,7 +107,7 @@ impl Link {
         };
         let answers = handshake.is_my_turn();
         let (greeting, first) = match (pattern, self.initiator) {
-            // XX: message 1 carries nothing, 2 and 3 the ids.
+            // XX: message 1 has no payload; messages 2 and 3 carry the beacon ids.
             (Some(Pattern::Stranger), initiator) if initiator || !answers => {
                 match payload.try_into() {
                     Ok(greeting) => (Some(greeting), Vec::new()),
@@ -166,7 +167,8 @@ impl Link {
         }
         let payee = self.hello.is_some_and(|hello| hello.pattern == Pattern::Payee);
         if payee && self.initiator {
-            // Shows the payee that this is no replay; rides with the receipt's acknowledgement.
+            // A keep-alive proves to the payee that this is not a replay. It is sent with the
+            // receipt's acknowledgement.
             self.say(&Signal::KeepAlive.encode());
             if let Some(message) = self.deferred.take() {
                 self.say(&signal::encode_message(&message));
@@ -180,7 +182,8 @@ impl Link {
     }
 }
 
-/// A handshake with keys of this link alone, unless the end has a key of its own to show.
+/// Starts a Noise handshake with `key`, or with a static key derived for this link if there is
+/// none.
 fn handshake(
     role: Role,
     key: Option<LinkKey>,
@@ -194,7 +197,7 @@ fn handshake(
     Handshake::new(role, &key, prologue, ephemeral).ok().map(Box::new)
 }
 
-/// The name of a link on its connection, which nobody can foresee.
+/// Derives the link's unpredictable tag from its entropy.
 fn tag(entropy: &[u8; 32]) -> [u8; 2] {
     let [one, two, ..] = blake3::derive_key("hundi 2026 ble link tag v1", entropy);
     [one, two]

@@ -27,7 +27,7 @@ fn session() -> (Session, LinkKey) {
     (Session { uuid: [5; 16], key: key.public(), psm: None }, key)
 }
 
-/// A central's link, a peripheral's link, and the air between them.
+/// A central's link and a peripheral's link, joined by a simulated radio channel.
 struct World {
     links: [Link; 2],
     air: Air,
@@ -35,7 +35,7 @@ struct World {
     bytes_max: usize,
     seen: [Vec<Event>; 2],
     sent: [usize; 2],
-    /// Steps taken without time passing.
+    /// Consecutive steps in which no time passed, to detect busy loops.
     still: usize,
 }
 
@@ -66,7 +66,7 @@ impl World {
         }
     }
 
-    /// Goes on to what happens next, not beyond `until_ms`.
+    /// Advances to the next event. Returns false if there is none by `until_ms`.
     fn step(&mut self, until_ms: u64) -> bool {
         self.speak();
         let due = self.links.iter().filter_map(Link::deadline).chain(self.air.due()).min();
@@ -93,8 +93,8 @@ impl World {
         }
     }
 
-    /// Both ends say messages of these lengths as soon as they can; when all were heard the central
-    /// closes. Runs until nothing happens any more.
+    /// Sends messages of these lengths in both directions, closes from the central once all have
+    /// arrived, and runs until idle.
     fn talk(&mut self, lengths: &[usize]) {
         let (mut said, mut closed) = ([0, 0], false);
         loop {
@@ -173,7 +173,7 @@ fn strangers_meet_and_know_under_which_ids_they_advertise() {
     assert!(world.links.iter().all(|link| link.deadline().is_none_or(|due| due <= world.now_ms)));
 }
 
-/// A link on which nobody speaks lives, and one whose other end went away ends.
+/// Keep-alives sustain an idle link, but a link whose peer has gone times out.
 #[test]
 fn a_quiet_link_lives_and_a_dead_one_ends() {
     let mut world = World::strangers(1, QUIET, 182);
@@ -184,7 +184,7 @@ fn a_quiet_link_lives_and_a_dead_one_ends() {
     assert_eq!(world.down(0), Some(CloseReason::Silent));
 }
 
-/// The payment rides in the first flight, the receipt in the answer.
+/// The payment is sent with the first handshake message, and the receipt with the second.
 #[test]
 fn a_payment_takes_one_round_trip() {
     for (bytes_max, writes, notifications) in [(182, 9, 2), (244, 7, 2), (510, 4, 1), (2_048, 1, 1)]
@@ -213,7 +213,7 @@ fn a_payment_takes_one_round_trip() {
     }
 }
 
-/// Without an answer in time the handshake goes on alone, and the answer follows.
+/// If the receipt is late, the handshake completes without it and the receipt follows.
 #[test]
 fn a_slow_payee_answers_later() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
@@ -226,7 +226,7 @@ fn a_slow_payee_answers_later() {
     assert_eq!(world.messages(0), [vec![17; 243]]);
 }
 
-/// A payment that is too long for the handshake follows it.
+/// A payment that is too long for the handshake is sent after it.
 #[test]
 fn a_long_payment_takes_two_round_trips() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 32_769] };
@@ -239,8 +239,8 @@ fn a_long_payment_takes_two_round_trips() {
     assert_eq!(world.seen[1][1], Event::Replayable(vec![16; FIRST_PAYLOAD_BYTES_MAX]));
 }
 
-/// A captured first flight brings the payee the same message once more and nothing else: the
-/// replayer opens no answer, confirms nothing, and is gone after the time for it.
+/// Replaying a captured first message only delivers the same payment again. The attacker cannot
+/// decrypt the response or confirm the link, which then times out.
 #[test]
 fn a_replayed_payment_gains_nothing() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 1_496] };
@@ -254,14 +254,14 @@ fn a_replayed_payment_gains_nothing() {
     assert_eq!(payee.next_event(0), Some(Event::Replayable(vec![16; 1_496])));
     payee.send(&[17; 243]).unwrap();
     let answer: Vec<Vec<u8>> = core::iter::from_fn(|| payee.transmit(0, 182)).collect();
-    // Whoever has the first flight has neither its ephemeral key nor its static one.
+    // The attacker has neither the payer's ephemeral key nor its static key.
     let mut thief = Link::initiate(0, &setting(3), Callee::Stranger);
     thief.hello = payer.hello;
     for fragment in &answer {
         thief.receive(0, fragment);
     }
     assert_eq!(thief.next_event(0), Some(Event::Down(CloseReason::Misbehaved)));
-    // Nor does a second answer fit the first one's link.
+    // Each replay yields a different handshake hash.
     let mut first = Link::respond(0, &setting(8), Some(session()));
     captured.iter().for_each(|fragment| assert!(!first.receive(0, fragment)));
     let Some(Event::Up { handshake_hash, .. }) = first.next_event(0) else { panic!() };
@@ -269,7 +269,7 @@ fn a_replayed_payment_gains_nothing() {
     assert!(!payee.confirmed);
     payee.on_time(OPENING_MS);
     assert_eq!(payee.next_event(OPENING_MS), Some(Event::Down(CloseReason::Silent)));
-    // Once the session is closed the same bytes lead to nothing at all, for another session too.
+    // The replay is rejected once the session has closed or been replaced.
     let other = LinkKey::from_bytes([78; 32]);
     let session = Session { key: other.public(), ..session().0 };
     for open in [None, Some((session, other))] {
@@ -280,7 +280,7 @@ fn a_replayed_payment_gains_nothing() {
     }
 }
 
-/// Until a replayer is unmasked it is held to the bounds of a stranger.
+/// A peer that could be a replay stays subject to the handshake's frame limit.
 #[test]
 fn who_is_not_confirmed_stays_small() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
@@ -298,7 +298,7 @@ fn who_is_not_confirmed_stays_small() {
     assert_eq!(payee.next_event(0), Some(Event::Down(CloseReason::Misbehaved)));
 }
 
-/// Fragments for another central, which a peripheral's stack sends to everybody, are not heard.
+/// A peripheral's stack may notify all centrals, so each must ignore fragments with other tags.
 #[test]
 fn a_central_hears_only_its_own_link() {
     let mut one = World::strangers(1, QUIET, 182);
@@ -317,7 +317,7 @@ fn a_central_hears_only_its_own_link() {
     assert_eq!(two.links[0].next_event(500), Some(Event::Message(b"for two".to_vec())));
 }
 
-/// A central that begins anew on a connection that its system kept is answered anew.
+/// A central may start a new link on a connection that its operating system kept open.
 #[test]
 fn a_central_that_begins_anew_ends_the_old_link() {
     let mut world = World::strangers(1, QUIET, 182);
@@ -362,9 +362,8 @@ fn who_says_nothing_is_given_up_in_time() {
     assert_eq!(link.deadline(), None);
 }
 
-/// An end that has given up sends nothing again, and answers what still comes with a reset: the first
-/// one may be lost. Else each end would keep the other alive, one by what it sends again and the
-/// other by acknowledging that.
+/// An aborted link stops retransmitting and answers further data with a reset, in case the first
+/// reset was lost. Otherwise retransmissions and acknowledgements would keep both ends alive.
 #[test]
 fn an_end_that_gave_up_says_so_until_it_is_heard() {
     let mut world = World::strangers(1, QUIET, 182);
@@ -390,7 +389,7 @@ fn an_end_that_gave_up_says_so_until_it_is_heard() {
     assert_eq!((central.transmit(9_000, 182), peripheral.transmit(9_000, 182)), (None, None));
 }
 
-/// A connection that is cut at any fragment leaves whole messages, the first ones.
+/// A disconnection after any fragment delivers a prefix of the messages, each complete.
 #[test]
 fn a_cut_anywhere_leaves_only_whole_messages() {
     for cut_after in 0..40 {
@@ -420,8 +419,8 @@ fn a_cut_anywhere_leaves_only_whole_messages() {
     }
 }
 
-/// Air that loses every fifth fragment (what a radio loses it repeats itself: only a stack that drops
-/// writes is like that) still brings nearly every payment and its answer through at once.
+/// At 20% fragment loss, nearly every payment and receipt arrives on the first connection. Such
+/// loss models a stack that drops writes, because the radio retransmits its own losses.
 #[test]
 fn bad_air_rarely_stops_a_payment() {
     let (mut answered, mut took_ms) = (0, 0);
@@ -479,7 +478,8 @@ proptest! {
         }
     }
 
-    /// Five losses are one less than the transmissions of one fragment in the time for the opening.
+    /// Up to five losses are always recoverable, because a fragment gets six transmissions before
+    /// the handshake times out.
     #[test]
     fn whichever_few_fragments_are_lost_everything_arrives(
         seed in any::<u64>(),
@@ -510,7 +510,7 @@ proptest! {
             let mut bytes: Vec<u8> =
                 (0..length).map(|byte| (seed >> ((at + byte) % 57)) as u8).collect();
             if let Some(pattern) = hello.filter(|_| number == 0 && length >= 5) {
-                // A plausible hello and length, so that what follows reaches the handshake.
+                // Use a valid hello and frame length, so that the rest reaches the handshake.
                 bytes[..5].copy_from_slice(&[0x10 | pattern, 1, 2, 32 + 64 * pattern, 0]);
             }
             let data = Some(fragment::Data { number, first: first && number == 0, bytes: &bytes });
@@ -539,8 +539,8 @@ proptest! {
         let to = usize::from(!to_central);
         world.links[to].receive(500, &garbage);
         world.links[1 - to].send(&[3; 4_000]).unwrap();
-        // A piece that was shorter than the one it took the place of leaves a record incomplete until
-        // keep-alives have filled it: at most 180 bytes, 19 every five seconds.
+        // An injected fragment that is shorter than the real one leaves a record incomplete until
+        // keep-alives fill it: at most 180 bytes, at 19 every five seconds.
         world.run(60_000);
         let heard = world.messages(to);
         prop_assert!(heard.is_empty() || heard == [vec![3; 4_000]]);

@@ -10,7 +10,7 @@ use crate::ble::limits::{
 };
 use crate::ble::rig::{Air, FaultProfile};
 
-/// Two pipes and the air between them.
+/// Two pipes joined by a simulated radio channel.
 struct World {
     pipes: [Pipe; 2],
     air: Air,
@@ -28,7 +28,7 @@ impl World {
         World { pipes, air, now_ms: 0, bytes_max, heard: Default::default(), fragments: [0; 2] }
     }
 
-    /// Everything both ends have to say leaves.
+    /// Transmits all pending fragments of both pipes.
     fn speak(&mut self) {
         for side in 0..2 {
             while let Some(bytes) = self.pipes[side].transmit(self.now_ms, self.bytes_max, false) {
@@ -39,7 +39,8 @@ impl World {
         }
     }
 
-    /// Goes on to what happens next; `readers` take what has arrived. False if nothing will.
+    /// Advances to the next event, and reads from the pipes selected by `readers`. Returns false if
+    /// no event is pending.
     fn step(&mut self, readers: [bool; 2]) -> bool {
         self.speak();
         let due = self.pipes.iter().filter_map(Pipe::deadline).chain(self.air.due()).min();
@@ -142,7 +143,7 @@ proptest! {
     }
 }
 
-/// On quiet air nothing is sent twice, and acknowledgements are few.
+/// Without loss there are no retransmissions and few acknowledgements.
 #[test]
 fn quiet_air_costs_what_the_bytes_cost() {
     let mut world = World::new(1, FaultProfile { early_ms: 20, ..FaultProfile::default() }, 182);
@@ -155,7 +156,7 @@ fn quiet_air_costs_what_the_bytes_cost() {
     assert_eq!(world.heard[1].len(), 90_000);
 }
 
-/// What waits in the queue of a slow radio is late and not lost.
+/// Queueing delay in a slow radio must not be mistaken for loss.
 #[test]
 fn a_slow_radio_is_not_taken_for_one_that_loses() {
     let mut world =
@@ -167,7 +168,6 @@ fn a_slow_radio_is_not_taken_for_one_that_loses() {
     assert_eq!(world.heard[1].len(), 90_000);
 }
 
-/// After a few losses the pipe soon fills the radio again.
 #[test]
 fn losses_do_not_slow_down_what_follows() {
     let weather = FaultProfile { early_ms: 30, turn_ms: 4, ..FaultProfile::default() };
@@ -184,7 +184,7 @@ fn losses_do_not_slow_down_what_follows() {
     assert!(unlucky <= quiet * 3 / 2, "{unlucky} ms with five losses, {quiet} ms without");
 }
 
-/// Fragments that overtake each other on several bearers (EATT) are not taken for lost.
+/// Reordering across several bearers (Enhanced ATT) must not be mistaken for loss.
 #[test]
 fn reordering_alone_repeats_nothing() {
     let weather = FaultProfile { early_ms: 20, late_ms_max: 5, ..FaultProfile::default() };
@@ -199,7 +199,6 @@ fn reordering_alone_repeats_nothing() {
     assert_eq!(world.heard[1].len(), 90_000);
 }
 
-/// An acknowledgement rides with data that goes the other way.
 #[test]
 fn acknowledgements_ride_with_data() {
     let mut pipe = Pipe::default();
@@ -215,7 +214,6 @@ fn acknowledgements_ride_with_data() {
     assert_eq!(pipe.transmit(10, 100, false), None);
 }
 
-/// Who never answers gets everything again and again, ever more slowly.
 #[test]
 fn nothing_is_sent_often_to_who_does_not_answer() {
     let mut pipe = Pipe::default();
@@ -232,8 +230,8 @@ fn nothing_is_sent_often_to_who_does_not_answer() {
     assert!((12..=48).contains(&sent), "{sent} fragments: 6, at most every two seconds");
 }
 
-/// What is left of a stream that began earlier is not taken for the beginning of a new one, nor the
-/// beginning of another for its middle.
+/// A wrapped fragment 0 from an earlier stream must not start a new stream, and a first fragment
+/// must not be accepted mid-stream.
 #[test]
 fn a_stream_begins_with_its_first_fragment_alone() {
     let mut pipe = Pipe::default();
@@ -253,7 +251,7 @@ fn a_stream_begins_with_its_first_fragment_alone() {
     assert_eq!(receive(&mut pipe, false), b"x");
 }
 
-/// A fragment of the last round of numbers is not taken for one of this round.
+/// A replayed fragment from the previous cycle of numbers must not be accepted as new.
 #[test]
 fn numbers_go_round() {
     let mut world = World::new(1, FaultProfile { early_ms: 1, ..FaultProfile::default() }, 20);

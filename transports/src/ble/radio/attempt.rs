@@ -4,7 +4,7 @@ use crate::ble::contacts::Address;
 use crate::ble::hint::Session;
 use crate::ble::radio::Radio;
 
-/// A `Connect` that the driver has not answered.
+/// A `Connect` output whose result the driver has not reported yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt {
     pub(super) address: Address,
@@ -13,11 +13,12 @@ pub(super) struct Attempt {
 }
 
 impl Radio {
-    /// The address of the pending connection attempt, if the driver should cancel it: a mesh attempt
-    /// while this node pays or expects a payer, or an attempt for an earlier payee.
+    /// Returns the address of the pending connection attempt if the driver should cancel it: a mesh
+    /// attempt while this node is paying or expecting a payer, or an attempt for an earlier payee.
     ///
-    /// Check after every [`Radio::handle`]. A cancelled attempt is still answered, by
-    /// `ConnectFailed` or, if it won the race, by `Connected`.
+    /// Check this after every [`Radio::handle`]. The driver must still report a cancelled attempt's
+    /// result: [`Input::ConnectFailed`](super::Input::ConnectFailed), or `Connected` if it
+    /// completed first.
     pub fn obsolete_attempt(&self) -> Option<Address> {
         let attempt = self.connecting?;
         let obsolete = match attempt.session {

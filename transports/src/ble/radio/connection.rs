@@ -12,26 +12,26 @@ pub(super) struct Connection {
     pub(super) address: Address,
     pub(super) role: Role,
     pub(super) link: Link,
-    /// The link's name, while it is up.
+    /// The link's id while it is up.
     pub(super) id: Option<LinkId>,
-    /// The id under which the other end says it advertises.
+    /// The beacon id that the peer claims.
     pub(super) greeting: Option<[u8; GREETING_BYTES]>,
-    /// Whether it was made to pay.
+    /// Whether this connection was made to pay the current payee.
     pub(super) pays: bool,
     pub(super) bytes_max: usize,
-    /// Values that the driver was given and has not reported as sent.
+    /// Number of values passed to the driver that it has not reported as sent.
     pub(super) unsent: usize,
-    /// Whether the layer above takes no messages at present.
+    /// Whether the caller has paused message delivery.
     pub(super) paused: bool,
-    /// When the last message went or came.
+    /// Time of the last message sent or received.
     pub(super) talked_ms: u64,
-    /// A link that ended because its central began anew, and has not been reported.
+    /// Whether a `Down` event is still due for a link that the central replaced.
     replaced: bool,
-    /// Whether the link's end was reported.
+    /// Whether the link's `Down` event has been reported.
     pub(super) ended: bool,
-    /// Whether the driver was told to end the connection.
+    /// Whether the driver has been told to disconnect.
     pub(super) dropped: bool,
-    /// Whether the connection is gone.
+    /// Whether the connection has closed.
     pub(super) gone: bool,
 }
 
@@ -55,7 +55,7 @@ impl Connection {
         }
     }
 
-    /// The central has begun another link on this connection.
+    /// Replaces the link after the central has started a new one on this connection.
     pub(super) fn begin_anew(&mut self, now_ms: u64, link: Link) {
         self.link = link;
         self.replaced |= self.id.is_some();
@@ -63,8 +63,8 @@ impl Connection {
         (self.ended, self.dropped) = (false, false);
     }
 
-    /// Whether its events wait for the layer above. One that ends does not wait: there is little left
-    /// of it, and it keeps a place.
+    /// Returns whether events are withheld because the caller has paused the link. A closing link
+    /// is exempt, because it has little data left and occupies a connection slot.
     pub(super) fn is_held(&self) -> bool {
         self.paused && (self.link.is_open() || self.gone)
     }
@@ -78,7 +78,7 @@ impl Connection {
         event
     }
 
-    /// Lets happen what is due; closes a link on which nobody has spoken for long.
+    /// Handles expired timers, and closes the link if it has been idle for too long.
     pub(super) fn on_time(&mut self, now_ms: u64, idle_ms: u64) {
         self.link.on_time(now_ms);
         if self.idle_deadline(idle_ms).is_some_and(|at| now_ms >= at) {
@@ -86,8 +86,8 @@ impl Connection {
         }
     }
 
-    /// When the link is closed because nobody speaks. That is the central's part; a central that
-    /// does not, and only keeps one of the few places, is closed three times as late.
+    /// Returns the time at which an idle link is closed. The central normally does that; a
+    /// peripheral waits three times as long before reclaiming the slot.
     fn idle_deadline(&self, idle_ms: u64) -> Option<u64> {
         let patience = match self.role {
             Role::Central => idle_ms,
@@ -96,7 +96,7 @@ impl Connection {
         (self.link.is_open() && !self.paused).then_some(self.talked_ms + patience)
     }
 
-    /// Gives the driver what it takes.
+    /// Emits pending fragments until the driver has `unsent_max` outstanding.
     pub(super) fn transmit(
         &mut self,
         now_ms: u64,
@@ -114,8 +114,8 @@ impl Connection {
         }
     }
 
-    /// When something happens by itself. What is due but cannot leave, because the driver takes
-    /// nothing, waits for the driver.
+    /// Returns the next timer deadline. Transmission timers are ignored while the driver cannot
+    /// accept more values.
     pub(super) fn deadline(&self, unsent_max: usize, idle_ms: u64) -> Option<u64> {
         if self.gone && self.paused {
             return None;

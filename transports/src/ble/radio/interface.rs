@@ -9,52 +9,54 @@ use crate::ble::scan::ScanConfig;
 use crate::channel::LinkKey;
 use crate::link::{LinkEvent, LinkId};
 
-/// What the driver calls a connection; never used again.
+/// Connection identifier, chosen by the driver and never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionId(pub u64);
 
-/// Who made a connection.
+/// This device's role in a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// This device: it writes, and hears notifications.
+    /// This device connected. It sends writes and receives notifications.
     Central,
-    /// The other one: this device notifies.
+    /// The peer connected. This device receives writes and sends notifications.
     Peripheral,
 }
 
-/// How a device takes part; times in milliseconds.
+/// Configuration of a [`Radio`](super::Radio). All times are in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// What separates networks; both ends of a link must have the same.
+    /// Network tag, which must match on both ends of a link.
     pub network: Vec<u8>,
-    /// Whom to leave alone, and for how long.
+    /// Backoff and reconnect timers for peer selection.
     pub patience: ContactTimings,
-    /// When to listen.
+    /// Scan schedule and rate limit.
     pub scan: ScanConfig,
-    /// Connections at once; one of them is kept for a payment.
+    /// Maximum number of simultaneous connections. One is reserved for a payment.
     pub connections_max: usize,
-    /// Values handed to the driver and not yet reported as sent, per connection. 1 where a system
-    /// takes one at a time (Android). More fill a connection event better; all of them are lost
-    /// when the connection is.
+    /// Maximum number of outstanding writes or notifications per connection. Use 1 if the platform
+    /// accepts one at a time (Android). More use each connection event better, but all are lost on
+    /// disconnection.
     pub unsent_max: usize,
-    /// How long one id is advertised, on average. Bluetooth's own addresses change every 15
-    /// minutes; faster costs contacts, slower is followed for longer.
+    /// Mean interval between rotations of the beacon id and address. The default matches
+    /// Bluetooth's 15-minute address rotation. Shorter intervals disrupt peer selection; longer
+    /// ones make tracking easier.
     pub rotate_ms: u64,
-    /// How often a new fingerprint is put on the air at most: each one is a call to the system.
+    /// Minimum interval between fingerprint updates in the advertisement, each of which costs a
+    /// platform call.
     pub advertise_ms: u64,
-    /// How long a link may carry no message before the end that began it closes it, to save both
-    /// batteries.
+    /// Time without messages after which the central closes a link, to save power on both devices.
+    /// A peripheral waits three times as long.
     pub idle_ms: u64,
-    /// How long a device that has just shown a session looks for no peer of its own: its payer may
-    /// be about to connect, and two devices that connect to each other at the same moment may both
-    /// get nothing. Longer, and a stall that always shows one would fetch no news.
+    /// Time for which a new payment session suspends mesh scans and connection attempts, because
+    /// two devices that connect to each other simultaneously may both fail. Limited, so that a
+    /// stall that always has a session open still synchronises.
     pub expect_ms: u64,
-    /// Whether the system advertises service data. iOS does not.
+    /// Whether the platform can advertise service data. iOS cannot.
     pub service_data: bool,
 }
 
 impl Config {
-    /// For the network of this name.
+    /// Returns the default configuration for the network with this tag.
     pub fn new(network: &[u8]) -> Self {
         Config {
             network: network.to_vec(),
@@ -71,156 +73,165 @@ impl Config {
     }
 }
 
-/// What happened, or what the device wants.
+/// An input to [`Radio::handle`](super::Radio::handle): a platform event, or a command from the
+/// application.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// The adapter is there and on, or is not (any more).
+    /// The adapter became available (`true`) or unavailable (`false`). A change ends all
+    /// connections.
     Powered(bool),
-    /// A device was seen while scanning.
+    /// A scan received an advertisement.
     Sighted {
-        /// What the system calls it.
+        /// The advertiser's address.
         address: Address,
-        /// What it advertises.
+        /// The advertisement's contents.
         sighting: Sighting,
     },
-    /// A connection is ready: as a central, services are known and notifications subscribed, or
-    /// the L2CAP channel is open; as a peripheral, the first value came or the channel was opened.
+    /// A connection is ready. A central reports this after subscribing to notifications or opening
+    /// the L2CAP channel; a peripheral, on the first write or on accepting the channel.
     Connected {
-        /// What the driver calls it.
+        /// The id that the driver assigned to the connection.
         connection: ConnectionId,
-        /// With whom.
+        /// The peer's address.
         address: Address,
-        /// Who made it.
+        /// This device's role.
         role: Role,
-        /// Bytes of the longest value that it carries: of GATT the MTU less 3, at most 512; of
-        /// L2CAP the other end's longest unit less the length in front of each fragment.
+        /// Maximum value size, in bytes. For GATT, the MTU minus 3 and at most 512. For L2CAP, the
+        /// peer's maximum SDU minus the 2-byte length prefix.
         bytes_max: usize,
-        /// The beacon in INFO, if it was read.
+        /// The beacon from the peer's INFO characteristic, if that was read.
         beacon: Option<Beacon>,
     },
-    /// A connection that was asked for cannot be had.
+    /// An [`Output::Connect`] failed or was cancelled.
     ConnectFailed {
-        /// With whom.
+        /// The address of the failed attempt.
         address: Address,
     },
-    /// The longest value of a connection has changed.
+    /// A connection's maximum value size changed, for example after an MTU exchange.
     BytesMax {
-        /// The connection.
+        /// The affected connection.
         connection: ConnectionId,
-        /// As in `Connected`.
+        /// The new maximum, defined as for [`Input::Connected`].
         bytes_max: usize,
     },
-    /// A write, a notification or an L2CAP unit came.
+    /// A GATT write, notification or L2CAP fragment arrived.
     Received {
-        /// The connection that brought it.
+        /// The connection on which it arrived.
         connection: ConnectionId,
-        /// The value.
+        /// The received value.
         bytes: Vec<u8>,
     },
-    /// The system has taken a value of this connection, and takes another.
+    /// The platform finished one [`Output::Write`] or [`Output::Notify`] and can accept another.
     Sent {
-        /// The connection.
+        /// The connection on which the value was sent.
         connection: ConnectionId,
     },
-    /// A connection is gone.
+    /// A connection closed.
     Disconnected {
-        /// Which.
+        /// The connection that closed.
         connection: ConnectionId,
     },
-    /// The running scan has ended by itself.
+    /// The running scan stopped unexpectedly.
     ScanLost,
-    /// What this node holds has changed; 32 bytes that stand for it.
+    /// Sets the digest of this node's replicated records. Nodes with equal digests are in sync and
+    /// normally do not connect.
     Hold([u8; 32]),
-    /// Payments of this device have no answer yet; the newest has this number, higher than those
-    /// before it. Nodes that hold the same are asked for them, too, and for a newer one anew. `None`:
-    /// there is none any more.
+    /// Sets the number of the newest unanswered payment, or `None` if there is none. Numbers must
+    /// increase. While one is set, the radio also contacts in-sync peers for the receipt, and again
+    /// for each newer payment.
     Await(Option<u32>),
-    /// Show a session in a payment request and wait for its payer; or no longer.
+    /// Advertises a payment session, given with its private key, and accepts payers. `None` ends
+    /// the session.
     Invite(Option<(Session, LinkKey)>),
-    /// Look for the payee of this session and give it the first message.
+    /// Searches for a payee and sends it a payment, retrying until it responds.
     Pay {
-        /// What its hint says.
+        /// The session from the payment request's hint.
         session: Session,
-        /// The offer. It is durable: it may have arrived whatever happens.
+        /// The encoded payment offer. Persist it first, because it may arrive whatever the outcome.
         first: Vec<u8>,
-        /// When to give up.
+        /// Time at which the search ends with [`Output::NoAnswer`].
         until_ms: u64,
     },
-    /// The payer no longer waits.
+    /// Cancels the search for a payee.
     StopPaying,
-    /// Messages of a link are not taken at present.
+    /// Stops delivering a link's messages, which applies back-pressure to the peer.
     Pause(LinkId),
-    /// They are taken again.
+    /// Resumes delivering a paused link's messages.
     Resume(LinkId),
-    /// Close a link.
+    /// Closes a link gracefully.
     Close(LinkId),
-    /// Nothing but that time has passed.
+    /// Processes expired timers and transmits queued data.
     Time,
 }
 
-/// What the driver is to do.
+/// An output of [`Radio::handle`](super::Radio::handle): an action for the driver to execute, or an
+/// event for the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Advertise these bytes, connectable, in place of what was.
+    /// Start connectable advertising, replacing any current advertisement.
     Advertise {
-        /// The whole legacy advertisement.
+        /// The complete legacy advertising data.
         bytes: Vec<u8>,
-        /// Whether to take a new random address first: the bytes are those of somebody else.
+        /// Whether to switch to a new random address first, so that this advertisement cannot be
+        /// linked to the previous one.
         new_address: bool,
-        /// Whether somebody waits: every 20 to 100 ms, else about once a second.
+        /// Whether to advertise every 20 to 100 ms because a payer is expected, instead of about
+        /// once a second.
         fast: bool,
     },
-    /// Stop to advertise.
+    /// Stop advertising. Existing connections stay open.
     StopAdvertising,
-    /// Start to scan; `fast` with the whole of the radio's time.
+    /// Start scanning, and report each advertisement as [`Input::Sighted`].
     Scan {
-        /// Whether somebody waits.
+        /// Whether this is a search for a payee, which needs the full duty cycle.
         fast: bool,
     },
-    /// Stop to scan.
+    /// Stop scanning.
     StopScan,
-    /// Make a connection; answered by `Connected` or `ConnectFailed`.
+    /// Connect to a device. Report the result as [`Input::Connected`] or [`Input::ConnectFailed`].
     Connect {
-        /// With whom.
+        /// The peer's address.
         address: Address,
-        /// The number of its L2CAP channel, if it is known beforehand.
+        /// The peer's L2CAP channel number (PSM), if it is known in advance.
         psm: Option<u16>,
     },
-    /// Write without response, or send on the L2CAP channel; answered by `Sent`.
+    /// As a central, write without response or send on the L2CAP channel. Report [`Input::Sent`]
+    /// afterwards.
     Write {
-        /// Where.
+        /// The connection to send on.
         connection: ConnectionId,
-        /// What.
+        /// The fragment to send.
         bytes: Vec<u8>,
     },
-    /// Notify, or send on the L2CAP channel; answered by `Sent`.
+    /// As a peripheral, notify or send on the L2CAP channel. Report [`Input::Sent`] afterwards.
     Notify {
-        /// Where.
+        /// The connection to send on.
         connection: ConnectionId,
-        /// What.
+        /// The fragment to send.
         bytes: Vec<u8>,
     },
-    /// End a connection; answered by `Disconnected`.
+    /// Flush and close a connection. Report [`Input::Disconnected`] afterwards.
     Disconnect {
-        /// Which.
+        /// The connection to close.
         connection: ConnectionId,
     },
-    /// The link whose `Up` comes right behind is one of a session: with the payee that was looked
-    /// for, or with a payer that has seen the session.
+    /// The next `Up` event is for a payment link: to the payee being searched for, or from a payer
+    /// that found the advertised session.
     Session {
-        /// The link.
+        /// The payment link.
         link: LinkId,
     },
-    /// A link came up, brought a message, or ended.
+    /// A link came up, received a message or went down.
     Link(LinkEvent),
-    /// The first message of a payer, right behind its link's `Up`. It may be a repetition: it may
-    /// only lead to what is harmless twice.
+    /// A payer's first message, directly after its link's `Up`. It may be a replay, so handle it
+    /// idempotently.
     First {
-        /// The link that brought it.
+        /// The link on which the message arrived.
         link: LinkId,
-        /// The offer.
+        /// The encoded payment offer.
         bytes: Vec<u8>,
     },
-    /// The payee was not found, or did not answer, in time. The payment may have arrived.
+    /// The payee was not found or did not respond before the deadline. The payment may still have
+    /// arrived.
     NoAnswer,
 }

@@ -29,8 +29,8 @@ impl Radio {
         self.plan_connecting(now_ms, outputs);
     }
 
-    /// Between two thirds and four thirds of what is configured: a device is not known by its
-    /// rhythm.
+    /// Returns a random rotation interval, from 2/3 to 4/3 of the configured mean, so that its
+    /// timing does not identify the device.
     pub(super) fn rotation_ms(&mut self) -> u64 {
         self.config.rotate_ms * 2 / 3 + self.entropy.below(self.config.rotate_ms * 2 / 3 + 1)
     }
@@ -46,7 +46,7 @@ impl Radio {
     fn plan_advertising(&mut self, now_ms: u64, outputs: &mut Vec<Output>) {
         let kept = usize::from(self.invited.is_none());
         let full = self.occupied() + kept >= self.config.connections_max;
-        // Who would connect would be turned away.
+        // Stop advertising while inbound connections would be refused.
         if full || self.is_in_the_way(Role::Peripheral, false) {
             if self.advertised.take().is_some() {
                 outputs.push(Output::StopAdvertising);
@@ -54,7 +54,7 @@ impl Radio {
             return;
         }
         let wanted = self.advertisement();
-        // A session and a beacon under one address would tie the two together.
+        // Change address around a payment session, so that it cannot be linked to the beacon.
         let is_session = |shown| matches!(shown, Advertisement::Payee(_));
         let ties = |shown| shown != wanted && (is_session(shown) || is_session(wanted));
         self.new_address |= self.shown.is_some_and(ties);
@@ -83,7 +83,7 @@ impl Radio {
         }
     }
 
-    /// Whether the payee was found, and a link with it is there or being made.
+    /// Returns whether a connection to the payee exists or is being made.
     fn pays_now(&self) -> bool {
         self.is_connecting_to_payee()
             || self.connections.values().any(|connection| connection.pays && !connection.gone)
@@ -98,7 +98,8 @@ impl Radio {
         if let Some(search) = &mut self.search {
             if let Some(address) = search.found(now_ms) {
                 let psm = search.session.psm;
-                // Once it has answered it is a node of the mesh again, and no second connection is made.
+                // Mark the payee as connected, so that no second connection is made when it resumes
+                // its mesh beacon.
                 self.contacts.connected(now_ms, address);
                 self.connecting = Some(Attempt { address, session: Some(search.session) });
                 outputs.push(Output::Connect { address, psm });

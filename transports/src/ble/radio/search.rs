@@ -6,11 +6,11 @@ use crate::ble::hint::Session;
 use crate::ble::link::Callee;
 use crate::ble::radio::{Radio, Role};
 
-/// How long after a failure the payee is tried again. Somebody waits, so it is short; a stack wants
-/// some moment to clean up.
+/// Delay before retrying the payee after a failure. Short because the user is waiting, but long
+/// enough for the Bluetooth stack to clean up.
 const AGAIN_MS: u64 = 500;
 
-/// A search that goes on.
+/// A search for a payee in progress.
 #[derive(Debug)]
 pub(super) struct Search {
     pub(super) session: Session,
@@ -31,33 +31,33 @@ impl Search {
         }
     }
 
-    /// Where the payee was seen, once per sighting.
+    /// Takes the address at which the payee was last seen, unless the retry delay is still running.
     pub(super) fn found(&mut self, now_ms: u64) -> Option<Address> {
         if now_ms >= self.not_before_ms { self.seen.take() } else { None }
     }
 
-    /// A connection or its link has failed: look again.
+    /// Records a failed connection or link, and restarts the search after the retry delay.
     pub(super) fn failed(&mut self, now_ms: u64) {
         (self.seen, self.not_before_ms) = (None, now_ms + AGAIN_MS);
     }
 
-    /// What the link is told. The first message goes again as it is: its payee answers it the same
-    /// way however often it comes.
+    /// Returns the link parameters for this payee. Retries resend the same first message, which the
+    /// payee handles idempotently.
     pub(super) fn callee(&self) -> Callee {
         Callee::Payee { session: self.session, first: self.first.clone() }
     }
 }
 
-/// A search has the radio to itself: BlueZ does not show what a connected device advertises, and any
-/// device of the mesh may be the payee's. A node that shows a session itself keeps those who have
-/// connected to it: they may be its payers.
+/// A payee search closes other links, because BlueZ hides a connected device's advertisements and
+/// any mesh peer may be the payee. A node that advertises a session itself keeps its inbound
+/// connections, which may be from its payers.
 impl Radio {
-    /// Whether a connection keeps this node from finding its payee.
+    /// Returns whether such a connection could hide the payee from the running search.
     pub(super) fn is_in_the_way(&self, role: Role, pays: bool) -> bool {
         self.search.is_some() && !pays && (role == Role::Central || self.invited.is_none())
     }
 
-    /// Looks for a payee from now on.
+    /// Starts a payee search and closes the links that could block it.
     pub(super) fn begin_search(&mut self, now_ms: u64, search: Search) {
         self.search = Some(search);
         let keeps_centrals = self.invited.is_some();
@@ -65,7 +65,7 @@ impl Radio {
             if connection.role == Role::Peripheral && keeps_centrals {
                 continue;
             }
-            // What an earlier payee still says is no answer of this one's.
+            // A response from an earlier payee must not complete the new search.
             (connection.pays, connection.paused) = (false, false);
             connection.link.close(now_ms);
         }

@@ -1,4 +1,4 @@
-//! What the vectors of Bluetooth are, built from the code. Byte strings are lowercase hexadecimal.
+//! Generates the Bluetooth test vectors. Byte strings are lowercase hexadecimal.
 
 use data_encoding::HEXLOWER;
 use hundi_transports::ble::advertisement::{self, Advertisement, Beacon, fingerprint};
@@ -218,7 +218,8 @@ fn refused_fragments() -> Vec<Value> {
 const NETWORK: &[u8] = b"testnet";
 const BYTES_MAX: usize = 182;
 
-/// A link on quiet air, 30 ms each way: every value with the time at which it leaves.
+/// Runs a lossless link with 30 ms latency, and records every event and every value with its send
+/// time.
 fn exchange(name: &str, callee: Callee, answer: impl Fn(&Event) -> Option<Vec<u8>>) -> Value {
     let greetings = [[1, 1, 1, 1], [2, 2, 2, 2]];
     let setting = |side: usize| Setting {

@@ -1,4 +1,4 @@
-//! What the vectors of codes and sockets are, built from the code. Byte strings are lowercase hexadecimal.
+//! Generates the test vectors for QR codes and sockets. Byte strings are lowercase hexadecimal.
 
 use data_encoding::HEXLOWER;
 use hundi_transports::code;
@@ -22,7 +22,7 @@ pub(crate) fn file() -> Value {
     json!({ "series": series, "sockets": [socket()] })
 }
 
-/// A whole link: each frame in its order.
+/// Records every frame of a socket link, from handshake to goodbye.
 fn socket() -> Value {
     let (tag, entropy) = ("0011223344556677", [[1; 32], [2; 32]]);
     let (mut one, first) = End::initiate(tag.as_bytes(), entropy[0]);

@@ -1,4 +1,4 @@
-//! What every link promises, on real WebSockets over TCP.
+//! Runs the link conformance suite on real WebSockets over TCP.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use futures::{Sink, SinkExt, Stream, StreamExt};
@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, accept_async, client_async};
 
-/// Both halves of a transport.
+/// Adapter from a transport's handle and event receiver to `Endpoint`.
 struct End(Handle, Events);
 
 impl Endpoint for End {
@@ -40,7 +40,7 @@ struct SocketRig {
     proxies: HashMap<(usize, usize), Proxy>,
 }
 
-/// The binary messages of a socket.
+/// Adapts a WebSocket to a stream and sink of its binary messages.
 fn frames(
     socket: WebSocketStream<TcpStream>,
 ) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send {
@@ -97,9 +97,9 @@ impl Rig for SocketRig {
         self.proxies[&(from, to)].garble();
     }
 
-    /// The window, the system's sockets on both sides of the proxy, and the events that wait for the driver.
+    /// Covers the send queue, the socket buffers on both sides of the proxy, and the event queue.
     fn backlog_bytes_max() -> usize {
-        // The system lets each buffer grow up to the last of these numbers.
+        // The last number in the sysctl is the maximum buffer size.
         let most = |buffer: &str| -> usize {
             let sizes =
                 std::fs::read_to_string(format!("/proc/sys/net/ipv4/tcp_{buffer}")).unwrap();

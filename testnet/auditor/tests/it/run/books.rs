@@ -1,4 +1,4 @@
-//! I3, I4 and I5, and what a bank signs.
+//! Tests of the solvency (I3), conservation (I4), exactly-once (I5) and bank record checks.
 
 use super::making::{self, Said};
 use super::world::{CLAIM_UNTIL, good_day, terms, village};
@@ -12,7 +12,7 @@ fn more_settled_than_the_limit() {
     let [payer, first, second] = &mut people;
     world.facts.honest.remove(&payer.author());
     let (author, serial) = (payer.author(), 1);
-    // The bank funds more than it granted, so that nothing is overdrawn.
+    // Overfund the reserve, so that exceeding the limit does not also overdraw it.
     let funds = [(Account::Nostro, -500), (Account::Reserve { author, serial }, 500)];
     world.post(None, &funds);
     let made = [world.pay(payer, first, 600), world.pay(payer, second, 400)];
@@ -24,7 +24,7 @@ fn more_settled_than_the_limit() {
     breaks(&world.facts(), Solvency, "settled 1001 out of serial 1 with limit 1000");
 }
 
-/// Two keys of one customer share the guarantee, whichever of them cheats.
+/// Two keys of one customer share a single guarantee, whichever of them double-spends.
 #[test]
 fn more_than_one_guarantee_for_a_customer() {
     let (mut world, people) = village();
@@ -36,7 +36,8 @@ fn more_than_one_guarantee_for_a_customer() {
     for cheat in [payer, &other] {
         world.facts.honest.remove(&cheat.author());
     }
-    // Each promises everything to somebody who is paid at once, and 250 to two others.
+    // Each key spends its whole limit on a payee that is paid at once, then double-spends 250 on
+    // each of two others.
     let (mut contested, third) = (Vec::new(), world.person(15));
     for cheat in [payer, &other] {
         let all = world.sign(&cheat.keys, &cheat.next(1, 1_000), &making::payment(third.author()));
@@ -65,7 +66,7 @@ fn more_than_one_guarantee_for_a_customer() {
         world.post(Some(made.id), &moved);
         world.answer(made, Some(0), 250, true);
     };
-    // One payee is paid under one key, the other under the other: all of the shared 500.
+    // Paying 250 under each key uses up the shared guarantee of 500.
     pay(&mut world, 0, 250);
     pay(&mut world, 3, 250);
     holds(&world.facts());
@@ -116,7 +117,7 @@ fn a_reserve_in_another_currency() {
 #[test]
 fn an_entry_paid_twice() {
     let (mut world, people, made) = good_day();
-    // Asked again, the bank answers as before.
+    // Resubmitting the entry and repeating the same answer is allowed.
     world.arrive(&made[0].bytes);
     world.answer(&made[0], Some(0), 100, true);
     holds(&world.facts());
@@ -131,7 +132,7 @@ fn an_entry_paid_that_never_came() {
     let made = world.pay(payer, first, 100);
     world.settle(&made, payer, first, 100);
     breaks(&world.facts(), ExactlyOnce, "no copy that verifies");
-    // A copy with another signature, which does not hold, is none.
+    // A copy with an invalid signature does not count as an arrival.
     let mut forged = made.bytes.clone();
     forged[100] ^= 1;
     world.arrive(&forged);
@@ -218,7 +219,7 @@ fn a_checkpoint_that_says_what_the_books_do_not() {
     let wrong = [(0, ids[0], 0)];
     breaks(&judged(Some((2, unpaid.id)), 150, &wrong), BankRecords, "neither paid nor named");
     holds(&judged(Some((1, ids[1])), 150, &[]));
-    // After the end of claims nobody need be named any more.
+    // After the claim deadline, a checkpoint need not list the rejected entry.
     let mut facts = judged(Some((2, unpaid.id)), 150, &[]);
     breaks(&facts, BankRecords, "neither paid nor named");
     facts.banks[0].clock_s = CLAIM_UNTIL;

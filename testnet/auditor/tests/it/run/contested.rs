@@ -1,5 +1,5 @@
-//! The loss rule under a contradiction: who is paid from the reserve, who from the guarantee, and in
-//! which order.
+//! Tests of the loss rule checks after a double spend: who is paid from the reserve, who from the
+//! guarantee, and in which order.
 
 use super::making::{self, Draft, Made, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, good_day, terms, village};
@@ -7,15 +7,16 @@ use super::{breaks, holds};
 use hundi_auditor::facts::{Account, Draw};
 use hundi_auditor::run::Invariant::LossRule;
 
-/// A payer with 1,000 that has paid 100 below, and then promises one interval twice: 600 to the first
-/// payee, 500 to the second. The bank had the 600 first, which leaves 300.
+/// A double-spend scenario. A payer with a limit of 1,000 signs an undisputed 100, then conflicting
+/// payments of 600 and 500. The bank receives and pays the 600 first, which leaves 300 after
+/// setting the 100 aside.
 struct Contested {
     world: World,
     people: [Person; 3],
     below: Made,
     paid: Made,
     waits: Made,
-    /// What the payer would sign at the contested place.
+    /// A template for further entries at the contested sequence number.
     draft: Draft,
 }
 
@@ -38,7 +39,7 @@ impl Contested {
         Self { world, people, below, paid, waits, draft }
     }
 
-    /// The payment below comes, and is paid.
+    /// Delivers the undisputed payment of 100 to the bank, which settles it.
     fn below_comes(&mut self) {
         let [payer, first, _] = &self.people;
         self.world.through(&self.below, payer, first, 100);
@@ -54,7 +55,8 @@ impl Contested {
         self.world.bank().draws.push(Draw { author, clock_s, step });
     }
 
-    /// Pays what waits: what is left of the reserve, and the rest as a claim on the offender.
+    /// Provisionally pays the waiting entry, with the given amounts from the reserve and the
+    /// guarantee.
     fn pay_beyond(&mut self, reserve: i64, guarantee: i64) {
         let [payer, _, second] = &self.people;
         let author = payer.author();
@@ -103,7 +105,7 @@ fn below_a_contradiction_nobody_is_paid_provisionally() {
 #[test]
 fn what_fits_is_paid_when_it_comes() {
     let mut of = Contested::new(500);
-    // 300 are left beside the 100 that are set aside.
+    // The reserve has 300 left after setting aside the undisputed 100, so 301 does not fit.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
     let [payer, _, second] = &of.people;
     let pay = making::payment(second.author());
@@ -122,7 +124,7 @@ fn what_fits_is_paid_when_it_comes() {
 fn what_does_not_fit_waits() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
-    // There would be 400 in the reserve, but 100 of them are set aside.
+    // The reserve holds 400, but 100 of it is set aside for the undisputed payment.
     (of.draft.amount, of.draft.spent_total) = (400, 500);
     let pay = making::payment(second.author());
     let made = of.world.sign(&payer.keys, &of.draft, &pay);
@@ -130,10 +132,10 @@ fn what_does_not_fit_waits() {
     breaks(&of.world.facts(), LossRule, "in which less was left");
 }
 
-/// Where the documents do not say what a bank does, either is taken.
+/// Where the specification allows a choice, the audit passes whether or not the bank pays.
 #[test]
 fn what_the_documents_leave_open() {
-    // Whether what was refused below stays set aside.
+    // The payee refused the undisputed 100, which may or may not stay set aside.
     for paid in [false, true] {
         let mut of = Contested::new(500);
         of.world.tell(&of.people[1], &of.below, 7, 0);
@@ -149,7 +151,7 @@ fn what_the_documents_leave_open() {
         }
         holds(&of.world.facts());
     }
-    // What lies above a contradiction without being in one.
+    // An entry follows the double spend but contradicts no header itself.
     for paid in [false, true] {
         let mut of = Contested::new(500);
         let [payer, first, _] = &of.people;
@@ -162,7 +164,7 @@ fn what_the_documents_leave_open() {
         }
         holds(&of.world.facts());
     }
-    // Who is first, if one came before that nobody can open yet.
+    // An earlier entry cannot be decrypted yet, so the payment order is undefined.
     for paid in [false, true] {
         let mut of = Contested::new(500);
         let [payer, first, second] = &of.people;
@@ -180,7 +182,7 @@ fn what_the_documents_leave_open() {
         }
         holds(&of.world.facts());
     }
-    // Whether a bank looks at a policy, too.
+    // The grant has a policy, which the bank may or may not enforce.
     for paid in [false, true] {
         let mut world = World::new();
         let [mut payer, payee] = [11, 12].map(|number| world.person(number));
@@ -192,7 +194,7 @@ fn what_the_documents_leave_open() {
         }
         holds(&world.facts());
     }
-    // At claim-until to the second.
+    // The entry arrives exactly at the claim deadline.
     for paid in [false, true] {
         let (mut world, mut people) = village();
         let [payer, first, _] = &mut people;
@@ -209,7 +211,7 @@ fn what_the_documents_leave_open() {
     }
 }
 
-/// What a close gave back before the contradiction came is not there any more.
+/// Money released by a close entry before the double spend was detected is not available to payees.
 #[test]
 fn what_was_released_is_not_left() {
     let (mut world, mut people, _) = good_day();
@@ -229,7 +231,8 @@ fn what_was_released_is_not_left() {
     holds(&world.facts());
 }
 
-/// Nor does what returns after the end of claims tell what was left before.
+/// A release after the claim deadline does not reduce the reserve that was available when a payment
+/// arrived.
 #[test]
 fn what_returns_later_was_left_before() {
     let mut of = Contested::new(500);
@@ -244,7 +247,7 @@ fn what_returns_later_was_left_before() {
     breaks(&of.world.facts(), LossRule, "300, first of those that contradict, was never paid");
 }
 
-/// Two documents that contradict each other stop their author, and claim nothing of its grant.
+/// Contradicting document entries get their author frozen, but do not make its payments contested.
 #[test]
 fn contradicting_documents_claim_nothing() {
     let (mut world, mut people) = village();
@@ -263,12 +266,13 @@ fn contradicting_documents_claim_nothing() {
     holds(&world.facts());
 }
 
-/// A contradiction that lies lower than the one before sets less aside.
+/// A second double spend earlier in the log reduces the amount that is set aside as undisputed.
 #[test]
 fn the_lowest_start_counts() {
     let mut of = Contested::new(500);
     let [payer, first, second] = &of.people;
-    // Another 60 in place of the 100 below: now nothing is set aside, and 400 are left.
+    // A payment of 60 conflicts with the first 100, so nothing is set aside and 400 remains for
+    // both.
     let draft =
         Draft { sequence: 0, previous: [0; 32], amount: 60, spent_total: 60, ..of.draft.clone() };
     let other = of.world.sign(&payer.keys, &draft, &making::payment(second.author()));
@@ -283,14 +287,14 @@ fn the_lowest_start_counts() {
     breaks(&of.world.facts(), LossRule, "240, first of those that contradict, was never paid");
 }
 
-/// Who would fit into the guarantee after all, and who would not for a reason.
+/// A waiting payment that fits the guarantee must be paid, unless one of the exclusions applies.
 #[test]
 fn whoever_fits_into_the_guarantee_is_paid() {
     let waiting = |guarantee: u64, amount: u64| {
         let mut of = Contested::new(guarantee);
         of.below_comes();
         let [payer, first, _] = &of.people;
-        // All that is left goes to a first one, so that only the guarantee is there.
+        // Use up the reserve with another payment, so that only the guarantee remains.
         (of.draft.amount, of.draft.spent_total) = (300, 400);
         let pay = making::payment(first.author());
         let all = of.world.sign(&payer.keys, &of.draft, &pay);
@@ -309,11 +313,11 @@ fn whoever_fits_into_the_guarantee_is_paid() {
     let (mut of, _, _) = waiting(500, 250);
     ended(&mut of);
     breaks(&of.world.facts(), LossRule, "250 passed over");
-    // More than half of it.
+    // Excluded: the payment exceeds half of the guarantee.
     let (mut of, _, _) = waiting(499, 250);
     ended(&mut of);
     holds(&of.world.facts());
-    // One that refused, one that knew, one that belongs to the payer.
+    // Excluded: the payee refused, knew of the freeze, or is linked to the payer.
     let (mut of, third, made) = waiting(500, 250);
     of.world.tell(&third, &made, 7, 0);
     ended(&mut of);
@@ -327,7 +331,7 @@ fn whoever_fits_into_the_guarantee_is_paid() {
     of.world.bank().links.push(link);
     ended(&mut of);
     holds(&of.world.facts());
-    // One that accepted something else in its place, too.
+    // Excluded: the payee accepted two contradicting payments.
     let (mut of, third, made) = waiting(500, 250);
     (of.draft.amount, of.draft.spent_total) = (251, 351);
     let pay = making::payment(third.author());
@@ -337,7 +341,7 @@ fn whoever_fits_into_the_guarantee_is_paid() {
     of.world.tell(&third, &other, 0, 0);
     ended(&mut of);
     holds(&of.world.facts());
-    // The pool is empty.
+    // Excluded: the guarantee pool is empty.
     let (mut of, _, _) = waiting(500, 250);
     of.world.post(None, &[(Account::GuaranteePool, -5_000), (Account::LossExpense, 5_000)]);
     ended(&mut of);
@@ -348,7 +352,7 @@ fn whoever_fits_into_the_guarantee_is_paid() {
 fn who_came_first_is_paid_first() {
     let mut of = Contested::new(500);
     of.below_comes();
-    // The bank had the 600 first, and paid the 500 in their place.
+    // Rewrite the journal so that the bank pays the 500, although the 600 arrived first.
     let [payer, _, second] = &of.people;
     let (paid, waits) = (of.paid.id, of.waits.id);
     let bank = of.world.bank();
@@ -382,7 +386,7 @@ fn the_order_is_drawn_after_the_end_of_claims() {
     of.end_of_claims();
     of.pay_beyond(300, 200);
     breaks(&of.world.facts(), LossRule, "no randomness drawn");
-    // Nor after the payment.
+    // A draw made after the payout does not count either.
     of.draw();
     breaks(&of.world.facts(), LossRule, "no randomness drawn");
 }
@@ -391,7 +395,8 @@ fn the_order_is_drawn_after_the_end_of_claims() {
 fn whoever_fits_after_the_end_of_claims_is_paid() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
-    // 301 do not fit beside what is set aside. As nobody claims that, 400 are left in the end.
+    // 301 does not fit while 100 is set aside. That 100 is never claimed, so 400 remains at the
+    // deadline.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
     let made = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
     of.world.arrive(&made.bytes);
@@ -476,7 +481,7 @@ fn contested_is_not_rejected_before_the_end_of_claims() {
 #[test]
 fn reasons_that_are_not_there() {
     for outcome in [17, 18, 19, 20, 21, 22] {
-        // Under a contradiction, so that this is no honest loss.
+        // Use a double spender's payment, so that the rejection does not also violate invariant I2.
         let mut of = Contested::new(500);
         of.world.answer(&of.waits, Some(outcome), 0, true);
         breaks(&of.world.facts(), LossRule, &format!("outcome {outcome}, for which"));

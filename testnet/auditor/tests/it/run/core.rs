@@ -1,12 +1,12 @@
-//! The clauses of "What is held" that the sessions of the vectors do not come to, one by one: how many
-//! entries are in the core of who holds these items.
+//! Tests of the retention rules in the specification's "What is held" section that the sync test
+//! vectors do not cover. Each test counts the entries in the resulting core set.
 
 use super::making::{self, Draft, Keys, Made, Said, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
 use hundi_auditor::facts::{Counters, ItemNumber, Moment, NodeFacts};
 use hundi_auditor::run::judge;
 
-/// Somebody with grants of serial 0 and 1, and a log of three payments; all of it is held.
+/// A node that holds one payer's enrolment grant, spending grant and three payments.
 struct Holding {
     world: World,
     payer: Person,
@@ -20,7 +20,7 @@ impl Holding {
         let [mut payer, payee] = [11, 12].map(|number| world.person(number));
         world.grant(&payer, of);
         let made: Vec<Made> = (0..3).map(|_| world.pay(&mut payer, &payee, 100)).collect();
-        // What is admitted does not hang on who keeps the rules.
+        // Entry admission does not depend on honesty, so disable the checks on honest authors.
         world.facts.honest.clear();
         let mut held = world.facts.banks[0].signed.clone();
         held.extend(made.iter().map(|made| world.facts.items.note(&made.bytes)));
@@ -37,13 +37,15 @@ impl Holding {
         self.held.push(number);
     }
 
-    /// A certificate of that number for the bank's key, or for somebody else's.
+    /// Adds a certificate that authorises `key`, with the given epoch limits on earlier
+    /// certificates.
     fn certificate(&mut self, number: u16, key: &Keys, honours: &[(u16, u32)]) {
         let (network, root) = (self.world.network, self.world.root.clone());
         self.hold(&making::certificate(&network, &root, number, key, honours));
     }
 
-    /// As many entries are in the core: the counters may say so many, and not one more.
+    /// Asserts that the core set has `expected` entries, by finding the highest count that the
+    /// auditor accepts.
     #[track_caller]
     fn counts(&mut self, expected: u64) {
         let judged = |core_entries| {
@@ -65,7 +67,7 @@ fn limits_and_first_sequences_admit() {
     Holding::new(&terms(1, 300, 0)).counts(3);
     Holding::new(&terms(1, 200, 0)).counts(2);
     Holding::new(&Terms { first_sequence: 1, ..terms(1, 300, 0) }).counts(2);
-    // The window ends with the highest of all grants, and is 64 long.
+    // The carry window is 64 entries long and ends at the highest `carry_to` of any grant.
     let mut of = Holding::new(&terms(1, 300, 0));
     let (world, payer) = (&mut of.world, &of.payer);
     world.grant(payer, &Terms { first_sequence: 2, ..terms(2, 5, 0) });
@@ -91,7 +93,7 @@ fn checkpoints_take_out_what_they_decide() {
     let said = Said { number: 1, frontier: None, live: &[], names: &[(2, ids[2], 0)] };
     of.checkpoint(&said);
     of.counts(2);
-    // A name of another entry at that number takes nothing out.
+    // Listing a different entry id at that sequence number removes nothing.
     of.checkpoint(&Said { number: 2, names: &[(2, ids[1], 0)], ..said });
     of.counts(3);
     of.checkpoint(&Said { number: 3, frontier: Some((1, ids[1])), live: &[], names: &[] });
@@ -106,7 +108,7 @@ fn bounds_of_later_certificates_take_effect_away() {
         of.certificate(2, &online, &[(1, epoch_last)]);
         of.counts(expected);
     }
-    // A checkpoint without effect decides nothing.
+    // A checkpoint with its frontier at the last payment leaves no entries in the core set.
     let mut of = Holding::new(&terms(1, 300, 0));
     let frontier = Some((2, of.made[2].id));
     of.checkpoint(&Said { number: 1, frontier, live: &[], names: &[] });
@@ -121,7 +123,7 @@ fn sixteen_certificates_and_sixty_four_grants_are_held() {
         of.certificate(number, &online, &[]);
     }
     of.counts(3);
-    // The seventeenth displaces the first, and what that signed goes with it.
+    // The seventeenth certificate evicts the first, along with the records signed under it.
     of.certificate(17, &online, &[]);
     of.counts(0);
 
@@ -134,8 +136,8 @@ fn sixteen_certificates_and_sixty_four_grants_are_held() {
     of.counts(0);
 }
 
-/// Of two certificates of one number the one with the higher id is held, and what the other signed is
-/// not.
+/// Of two certificates with the same number, the one with the higher id is retained. Records signed
+/// under the other are dropped.
 #[test]
 fn a_certificate_that_is_displaced_takes_its_records_along() {
     let mut seen = [false; 2];
@@ -151,7 +153,7 @@ fn a_certificate_that_is_displaced_takes_its_records_along() {
         seen[usize::from(displaced)] = true;
         of.hold(&second);
         of.counts(if displaced { 0 } else { 3 });
-        // What the second signed is held exactly if the second is.
+        // With a grant under each certificate, the entries are admitted whichever certificate wins.
         let sealing = of.world.bank_sealing;
         let again = making::grant(&network, &other, &of.payer.keys, &sealing, &terms(1, 300, 0));
         of.hold(&again);

@@ -1,4 +1,5 @@
-//! I1, I6 and I8: what nodes hold.
+//! Tests of the checks on node state: convergence (I1), double-spend evidence (I6) and resource
+//! bounds (I8).
 
 use super::making::{self, Draft, Made};
 use super::world::{Person, World, good_day, village};
@@ -12,8 +13,8 @@ use hundi_auditor::run::judge;
 use hundi_auditor::sync::{Message, Range};
 use std::collections::BTreeMap;
 
-/// The join by the vectors: ties, branches, freezes, proofs and gaps included, it comes to the digests
-/// that the sides of every session have before and after it.
+/// The auditor must reproduce both sides' digests before and after every session in the test
+/// vectors, which include conflicting records, freezes, proofs and gaps.
 #[test]
 fn the_join_has_the_digests_of_the_vectors() {
     let mut sides = 0;
@@ -45,7 +46,7 @@ fn the_join_has_the_digests_of_the_vectors() {
     assert!(sides >= 20);
 }
 
-/// The proofs that a node makes of what it has come to hold, where none came.
+/// Builds the double-spend proofs that a node would derive locally from `items`.
 fn own_proofs(facts: &mut Facts, items: &[ItemNumber]) -> Vec<ItemNumber> {
     let network = Network::read(&facts.network).unwrap().id;
     let mut logs: BTreeMap<Author, Vec<Made>> = BTreeMap::new();
@@ -89,12 +90,12 @@ fn a_quiet_component_that_does_not_agree() {
     breaks(&world.facts(), Convergence, "differ in 1 authors");
     let found = judge(&world.facts()).unwrap();
     assert_eq!(found[0].items, [people[0].author().key], "the author is named");
-    // Where only digests were written down, they are compared.
+    // If the nodes' items were not recorded, their digests are compared instead.
     for node in &mut world.facts.moments[0].nodes {
         node.core = None;
     }
     breaks(&world.facts(), Convergence, "state different digests");
-    // Apart, on the way, or outside the rules they may differ.
+    // Nodes may differ while they are partitioned or still syncing.
     world.facts.moments[0].nodes[1].component = 1;
     holds(&world.facts());
     world.facts.moments[0].nodes[1].component = 0;
@@ -115,7 +116,7 @@ fn scopes_agree_as_far_as_they_reach() {
     breaks(&world.facts(), Convergence, "differ in 1 authors");
 }
 
-/// Somebody who pays two people with one interval.
+/// Signs two conflicting payments of 100, one to each payee.
 fn double_spend(world: &mut World, people: &[Person; 3]) -> [Made; 2] {
     let [payer, first, second] = people;
     world.facts.honest.remove(&payer.author());
@@ -131,7 +132,7 @@ fn two_headers_in_a_component_without_a_proof() {
     let nodes = [0, 1].map(|node| world.node(node, &both));
     world.quiet(nodes.to_vec());
     breaks(&world.facts(), Evidence, "node 1 holds no proof");
-    // The proof takes the entries out of the core, and the digest of the tests knows no evidence.
+    // Give both nodes the proof. Clear their digests, because the test model does not cover proofs.
     let proof = making::proof(&world.network, people[0].author(), both);
     let proof = world.facts.items.note(&proof);
     for node in &mut world.facts.moments[0].nodes {
@@ -139,7 +140,7 @@ fn two_headers_in_a_component_without_a_proof() {
         node.digest = None;
     }
     holds(&world.facts());
-    // A proof is in the core of all or of none.
+    // Remove one node's proof, and partition that node so that convergence is not also violated.
     world.facts.moments[0].nodes[0].core.as_mut().unwrap().pop();
     world.facts.moments[0].nodes[0].component = 1;
     breaks(&world.facts(), Evidence, "node 0 holds no proof");
@@ -155,7 +156,7 @@ fn two_headers_each_in_its_own_component_are_no_evidence() {
     holds(&world.facts());
 }
 
-/// Of whom nothing is certified any more, no proof is held.
+/// Nodes need not hold a double-spend proof against an author that has no valid grant.
 #[test]
 fn two_headers_of_somebody_that_nobody_certifies() {
     let (mut world, people) = village();
@@ -193,7 +194,7 @@ fn a_bank_that_does_not_freeze() {
     holds(&world.facts());
 }
 
-/// What is beyond a window is in no core.
+/// A node may hold at most the 64 entries of an author's carry window in its core set.
 #[test]
 fn a_core_beyond_its_windows() {
     let (mut world, people) = village();
@@ -208,7 +209,7 @@ fn a_core_beyond_its_windows() {
         })
         .collect();
     let mut node = world.node(0, &made.iter().collect::<Vec<_>>());
-    // The digest of the tests knows no windows.
+    // Clear the digest, because the test model ignores carry windows.
     node.digest = None;
     node.counters = Some(Counters { core_entries: 64, ..Counters::default() });
     world.facts.moments.push(Moment { quiet: false, nodes: vec![node] });

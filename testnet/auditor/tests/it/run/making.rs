@@ -1,11 +1,11 @@
-//! Making records, by the tables of the protocol: keys, encodings, signatures and sealed bodies.
+//! Builds encoded, signed and encrypted test records directly from the specification's tables.
 
 use ed25519_zebra::SigningKey;
 use hundi_auditor::hashes::{body_hash, hash};
 use hundi_auditor::records::Author;
 use hundi_auditor::sealing::{agree, content_key};
 
-/// The keys of an author, made from one byte.
+/// An author's signing and encryption keys, derived from a seed.
 #[derive(Clone)]
 pub(crate) struct Keys {
     pub(crate) author: Author,
@@ -38,13 +38,14 @@ fn amount(value: u64) -> [u8; 6] {
     value.to_le_bytes()[..6].try_into().unwrap()
 }
 
-/// The item of a record that a bank or payee signs: tag, record, signature over its id.
+/// Encodes an item as its tag, the record, and a signature over the record's id.
 fn signed(network: &[u8; 32], tag: u8, context: &str, record: &[u8], by: &Keys) -> Vec<u8> {
     let id = hash(context, network, &[record]);
     [&[tag], record, &by.sign(&id)].concat()
 }
 
-/// A certificate for both roles, with bounds on earlier ones: certificate and last epoch.
+/// Builds a certificate with both roles. `honours` lists earlier certificates as (number, last
+/// valid epoch).
 pub(crate) fn certificate(
     network: &[u8; 32],
     root: &Keys,
@@ -75,7 +76,7 @@ pub(crate) fn bulletin(network: &[u8; 32], online: &Keys, epoch: u32, time: u32)
     signed(network, 5, "hundi v1 bulletin", &record, online)
 }
 
-/// The terms of a grant that worlds differ in.
+/// The spending grant fields that vary between tests.
 #[derive(Clone)]
 pub(crate) struct Terms {
     pub(crate) serial: u16,
@@ -84,7 +85,7 @@ pub(crate) struct Terms {
     pub(crate) guarantee: u64,
     pub(crate) claim_until: u32,
     pub(crate) first_sequence: u32,
-    /// Whether there is a policy; it allows everything.
+    /// Whether to include an empty policy, which allows every payment.
     pub(crate) policy: bool,
 }
 
@@ -118,7 +119,7 @@ pub(crate) fn grant(
     signed(network, 2, "hundi v1 grant", &record, online)
 }
 
-/// What a checkpoint says of an author besides what is the same in all of them.
+/// The checkpoint fields that vary between tests.
 pub(crate) struct Said<'a> {
     pub(crate) number: u32,
     pub(crate) frontier: Option<(u32, [u8; 32])>,
@@ -172,7 +173,7 @@ pub(crate) fn freeze(network: &[u8; 32], online: &Keys, of: Author, epoch: u32) 
     signed(network, 4, "hundi v1 freeze", &record, online)
 }
 
-/// The public part of an entry before it is signed.
+/// The header fields of an unsigned log entry.
 #[derive(Clone)]
 pub(crate) struct Draft {
     pub(crate) kind: u8,
@@ -197,7 +198,7 @@ impl Draft {
     }
 }
 
-/// An entry as it is sent.
+/// A signed, encoded log entry with its id and content key.
 #[derive(Clone)]
 pub(crate) struct Made {
     pub(crate) id: [u8; 32],
@@ -205,12 +206,12 @@ pub(crate) struct Made {
     pub(crate) content_key: [u8; 32],
 }
 
-/// The plaintext of a payment.
+/// Encodes the plaintext body of a payment.
 pub(crate) fn payment(payee: Author) -> Vec<u8> {
     [&payee.to_bytes()[..], &[5; 8], &[0, 0, 0, 0]].concat()
 }
 
-/// The plaintext of a refund.
+/// Encodes the plaintext body of a refund.
 pub(crate) fn refund(payee: Author, original: &[u8; 32], sum: u64) -> Vec<u8> {
     [&payee.to_bytes()[..], original, &amount(sum), &[0]].concat()
 }
@@ -226,8 +227,8 @@ fn stream(key: [u8; 32], text: &[u8]) -> Vec<u8> {
     text
 }
 
-/// Signs an entry whose body says `plaintext`, sealed to the bank with that key; or, where `other` names
-/// one, under a content key that the bank does not derive.
+/// Signs a log entry, encrypting `plaintext` for the bank. If `other` is given, it replaces the
+/// content key that the bank would derive.
 pub(crate) fn entry(
     network: &[u8; 32],
     by: &Keys,
@@ -243,7 +244,7 @@ pub(crate) fn entry(
     if !plaintext.is_empty() {
         let iv = mac("hundi v1 body iv", network, &key, &[&head, &plaintext[..34], plaintext]);
         body.extend(iv);
-        // Nobody in these worlds reads as the payee.
+        // The view tag and wrapped key are zero, because no test decrypts as the payee.
         body.extend([0; 33]);
         let stream_key = hash("hundi v1 body stream", network, &[&key, &iv]);
         body.extend(stream(stream_key, plaintext));
@@ -253,7 +254,7 @@ pub(crate) fn entry(
     Made { id, bytes, content_key: key }
 }
 
-/// The proof of two entries without a grant between: each as its item.
+/// Builds the encoded double-spend proof for two contradicting entries.
 pub(crate) fn proof(network: &[u8; 32], of: Author, entries: [&Made; 2]) -> Vec<u8> {
     let side = |made: &Made| {
         let record = &made.bytes[1..];
@@ -271,7 +272,7 @@ pub(crate) fn proof(network: &[u8; 32], of: Author, entries: [&Made; 2]) -> Vec<
     [&[6, 1], &of.to_bytes()[..], &sides[0].2, &sides[1].2].concat()
 }
 
-/// What a payee tells the payer's bank of an entry.
+/// Builds a payee's receipt for an entry, encrypted for the payer's bank.
 pub(crate) fn receipt(
     network: &[u8; 32],
     by: &Keys,

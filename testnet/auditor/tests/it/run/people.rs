@@ -1,4 +1,5 @@
-//! I2 and I7: what honest people are owed, and what nobody can make them have signed.
+//! Tests of the checks that protect honest parties: accepted payments settle (I2), and honest
+//! authors cannot be framed (I7).
 
 use super::making;
 use super::world::{CLAIM_UNTIL, good_day, village};
@@ -17,15 +18,15 @@ fn an_accepted_payment_that_never_settles() {
     world.arrive(&made.bytes);
     breaks(&world.facts(), NoHonestLoss, "was never paid");
     assert_eq!(judge(&world.facts()).unwrap()[0].items, [made.id]);
-    // While faults last, it may still come.
+    // Without the liveness check, the payment may still settle later.
     world.facts.liveness = false;
     holds(&world.facts());
-    // But a rejection is for ever.
+    // A final rejection is a violation even without the liveness check.
     world.answer(&made, Some(16), 0, true);
     breaks(&world.facts(), NoHonestLoss, "final outcome 16");
 }
 
-/// Whatever the terms say: an honest payee's verdict is enough.
+/// A payment that an honest payee accepted is owed, even if it exceeds the grant's limit.
 #[test]
 fn an_accepted_payment_above_the_limit_is_owed() {
     let (mut world, mut people) = village();
@@ -53,7 +54,8 @@ fn what_comes_too_late_or_was_refused_is_not_owed() {
     holds(&world.facts());
 }
 
-/// Also what the payer sealed under a key that the bank does not derive, once a receipt discloses it.
+/// A payment encrypted with a key that the bank cannot derive is owed once a receipt discloses the
+/// key.
 #[test]
 fn a_wrongly_wrapped_payment_is_owed_once_its_receipt_comes() {
     let (mut world, people) = village();
@@ -89,7 +91,7 @@ fn somebody_honest_that_contradicts_itself() {
     breaks(&world.facts(), NoFraming, "contradict each other");
     let found = judge(&world.facts()).unwrap();
     assert!(found[0].items.contains(&one.id) && found[0].items.contains(&two.id));
-    // Lost in a crash before anybody saw it, the first was never said.
+    // The first entry does not count if a crash destroyed it before it was persisted or sent.
     world.facts.signings[2].durable = None;
     let left = world.facts.departures.remove(2);
     holds(&world.facts());
@@ -112,12 +114,12 @@ fn a_proof_against_somebody_honest() {
     let mut proof = making::proof(&network, payer.author(), [&made[0], &made[1]]);
     world.facts.items.note(&proof);
     breaks(&world.facts(), NoFraming, "that it never made");
-    // With a signature that does not hold it says nothing.
+    // A proof with an invalid signature is ignored.
     let (mut world, _) = village();
     *proof.last_mut().unwrap() ^= 1;
     world.facts.items.note(&proof);
     holds(&world.facts());
-    // Where signatures are checked elsewhere, that word is taken.
+    // The auditor trusts a verification result that the caller supplies.
     let (mut world, _) = village();
     world.facts.items.note_checked(&proof, true);
     breaks(&world.facts(), NoFraming, "contradict each other");
@@ -152,7 +154,7 @@ fn a_payee_that_signs_two_verdicts() {
     holds(&world.facts());
     world.tell(&people[1], &made[0], 7, 0);
     breaks(&world.facts(), NoFraming, "two verdicts");
-    // Of somebody who does not keep the rules the refusal wins: it was settled, and is returned.
+    // If the payee is dishonest, its refusal wins and the settled payment is returned.
     world.facts.honest.remove(&people[1].author());
     world.answer(&made[0], Some(2), 100, true);
     holds(&world.facts());

@@ -1,4 +1,4 @@
-//! All reserves of somebody who contradicted itself are there for those whom it cheated.
+//! Tests that the reserves of all of a double spender's grants are available to its payees.
 
 use super::making::{self, Draft, Made, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
@@ -6,8 +6,9 @@ use super::{breaks, holds};
 use hundi_auditor::facts::{Account, Draw};
 use hundi_auditor::run::Invariant::LossRule;
 
-/// A payer with grants of 1,000 and of 300, whose claims end later. It promises the first payee 900 of the
-/// first and the second 350 in their place, which do not fit.
+/// A double-spend scenario with two grants: one of 1,000, and one of 300 with a later claim
+/// deadline. Under the first, the payer signs 900, which is paid, and a conflicting 350, which has
+/// to wait.
 struct Cheated {
     world: World,
     people: [Person; 3],
@@ -43,7 +44,7 @@ impl Cheated {
         self.world.bank().draws.push(Draw { author, clock_s, step });
     }
 
-    /// Both reserves pay what waits.
+    /// Pays the waiting 350 provisionally from both reserves.
     fn pay(&mut self) {
         let pending = Account::PendingIn(self.people[2].customer);
         let moved = [(self.reserve(1), -100), (self.reserve(2), -250), (pending, 350)];
@@ -79,7 +80,7 @@ fn nothing_returns_before_all_claims_are_over() {
     breaks(&of.world.facts(), LossRule, "before all claims on who contradicted itself were over");
 }
 
-/// It pays itself out of the grant that it has not touched, and nothing contradicts that.
+/// A double spender's payment to a linked customer must wait, even under an untouched grant.
 #[test]
 fn who_belongs_to_the_payer_waits() {
     let mut of = Cheated::new();
@@ -96,7 +97,8 @@ fn who_belongs_to_the_payer_waits() {
     breaks(&of.world.facts(), LossRule, "in which less was left");
 }
 
-/// What a payee gave up is paid to who waits, long after that came.
+/// A payment that is returned to the reserve may fund a waiting payment that did not fit on
+/// arrival.
 #[test]
 fn what_comes_back_is_for_who_waits() {
     let mut of = Cheated::new();

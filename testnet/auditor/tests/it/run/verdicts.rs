@@ -1,5 +1,5 @@
-//! The rest of the loss rule: claims that come too late, refusals, bodies that say nothing, refunds,
-//! closes and bearer grants.
+//! Tests of the remaining settlement checks: late claims, refusals, undecryptable bodies, refunds,
+//! closed grants and bearer grants.
 
 use super::making::{self, Draft, Made, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, good_day, terms, village};
@@ -34,12 +34,12 @@ fn whoever_refuses_or_knew_is_not_paid() {
     world.freeze(payer);
     world.tell(first, &made, 0, 1);
     world.through(&made, payer, first, 100);
-    // It held the freezes of the epoch before.
+    // The payee's freeze list (epoch 1) predates the freeze (epoch 2), so paying it is correct.
     holds(&world.facts());
     let made = world.pay(payer, first, 100);
     world.arrive(&made.bytes);
     let receipt = |world: &mut World, made: &Made, verdict, epoch| {
-        // The receipt has to come first, to be known at the decision.
+        // Insert the receipt before the entry's arrival, so that the bank has it when deciding.
         let arrival = world.bank().arrivals.pop();
         world.tell(first, made, verdict, epoch);
         world.bank().arrivals.extend(arrival);
@@ -49,7 +49,7 @@ fn whoever_refuses_or_knew_is_not_paid() {
     world.settle(&made, payer, first, 100);
     breaks(&world.facts(), LossRule, "the payee knew");
 
-    // Epoch 0 in a receipt is no epoch.
+    // A receipt's epoch 0 means no freeze list, even if the freeze is from epoch 0.
     let (mut world, mut people) = village();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -66,8 +66,8 @@ fn whoever_refuses_or_knew_is_not_paid() {
     breaks(&world.facts(), LossRule, "refused it with a signature");
 }
 
-/// What cannot be opened may be, by a receipt, until long after the end of claims; what says nothing
-/// never will say anything.
+/// An undecryptable entry may be rejected only a week after the claim deadline, because a receipt
+/// could still disclose its key. A malformed plaintext may be rejected immediately.
 #[test]
 fn not_opened_is_no_verdict_for_a_week() {
     let (mut world, people) = village();
@@ -86,7 +86,7 @@ fn not_opened_is_no_verdict_for_a_week() {
 
     let (mut world, people) = village();
     let [payer, first, _] = &people;
-    // It fits its key, with nobody named, and ends early.
+    // This body decrypts correctly, but its plaintext is truncated after a zero payee.
     let made = world.sign(&payer.keys, &payer.next(1, 100), &[0; 34]);
     world.arrive(&made.bytes);
     world.answer(&made, Some(19), 0, true);
@@ -115,7 +115,8 @@ fn an_unknown_kind_and_a_sealed_body_move_nothing() {
     breaks(&world.facts(), LossRule, "nobody could open its body");
 }
 
-/// A refund out of the balance of who signs it, as the bank books it; none claims of a grant.
+/// Signs, delivers and settles a refund that is paid from the account balance of `by` instead of a
+/// grant.
 fn refunded(world: &mut World, by: &mut Person, to: &Person, original: &Made, sum: u64) -> Made {
     let draft = Draft { kind: 2, serial: 0, ..by.next(0, 0) };
     let plaintext = making::refund(to.author(), &original.id, sum);
@@ -139,7 +140,7 @@ fn a_refund_that_is_refused_goes_back() {
     world.post(Some(refund.id), &[(from, -60), (to, 60)]);
     world.answer(&refund, Some(2), 0, true);
     holds(&world.facts());
-    // Twice out of one balance is once too often.
+    // Debiting the refund's author a second time, instead of reversing, is a violation.
     world.bank().transactions.pop();
     world.post(Some(refund.id), &[(to, -40), (from, 40)]);
     breaks(&world.facts(), ExactlyOnce, "paid 100 of a promise of 60");
@@ -169,7 +170,7 @@ fn refunds_stay_with_their_original() {
 
     let (mut world, mut people, made) = good_day();
     let [payer, _, second] = &mut people;
-    // It has more than it was paid here.
+    // Top up the account, so that the excessive refund does not also overdraw it.
     let more = [(Account::Nostro, -10), (Account::Customer(second.customer), 10)];
     world.post(None, &more);
     refunded(&mut world, second, payer, &made[1], 51);
@@ -186,7 +187,8 @@ fn a_reserve_returns_by_its_close_only() {
     release(&mut world, &people[0], 850);
     breaks(&world.facts(), LossRule, "it was not closed");
     world.bank().transactions.pop();
-    // Promised, and on its way as the close comes.
+    // This payment of 30 is still in transit when the close entry arrives, so 30 must stay
+    // reserved.
     let [payer, first, _] = &mut people;
     let late = world.pay(payer, first, 30);
     let draft = Draft { kind: 4, amount: 0, ..payer.next(1, 0) };
@@ -194,7 +196,7 @@ fn a_reserve_returns_by_its_close_only() {
     world.arrive(&close.bytes);
     release(&mut world, payer, 820);
     holds(&world.facts());
-    // Not before the bank has it.
+    // The release must not precede the close entry's arrival.
     let close = world.bank().arrivals.pop().unwrap();
     world.bank().arrivals.push(Arrival { step: u64::MAX, ..close.clone() });
     breaks(&world.facts(), LossRule, "before its close came");
@@ -209,7 +211,7 @@ fn a_reserve_returns_by_its_close_only() {
     world.arrive(&close.bytes);
     release(&mut world, payer, 821);
     breaks(&world.facts(), LossRule, "less than was promised");
-    // After the end of claims everything returns.
+    // From the claim deadline on, the whole reserve may be released without a close entry.
     let (mut world, people, _) = good_day();
     world.clock_s = CLAIM_UNTIL;
     release(&mut world, &people[0], 850);
@@ -245,11 +247,11 @@ fn a_bearer_grant_has_no_guarantee_and_returns_late() {
         .map(|payee| world.sign(&payer.keys, &draft, &making::payment(payee.author())));
     world.through(&made[0], payer, first, 1_000);
     world.arrive(&made[1].bytes);
-    // The first wins, and nobody has to wait for that.
+    // The first claim wins, so the second may be rejected immediately.
     world.answer(&made[1], Some(16), 0, true);
     world.freeze(payer);
     holds(&world.facts());
-    // No guarantee is ever paid.
+    // A bearer grant allows no provisional payout after the claim deadline.
     world.bank().answers.pop();
     world.clock_s = CLAIM_UNTIL + 1;
     let moved = [

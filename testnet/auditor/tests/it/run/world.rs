@@ -1,5 +1,5 @@
-//! A bank of the vectors' network, people with grants, and what happens between them, written down as
-//! facts while it happens.
+//! A scenario builder for auditor tests: one bank and its customers, whose actions are recorded as
+//! observations.
 
 use super::making::{self, Draft, Keys, Made, Said, Terms};
 use crate::held::Held;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 pub(crate) const CLAIM_UNTIL: u32 = 10_000;
 
-/// Somebody with a key, and where its log is.
+/// A test customer, with its keys and the current end of its log.
 #[derive(Clone)]
 pub(crate) struct Person {
     pub(crate) keys: Keys,
@@ -41,7 +41,7 @@ fn seed(name: &str) -> [u8; 32] {
 }
 
 impl World {
-    /// A bank with a pool of 5,000 for guarantees.
+    /// Creates a scenario with one bank and a guarantee pool of 5,000.
     pub(crate) fn new() -> Self {
         let definition = bytes(&file("network.json")["bytes"]);
         let network = Network::read(&definition).unwrap().id;
@@ -73,7 +73,7 @@ impl World {
         self.step
     }
 
-    /// Somebody honest who is enrolled.
+    /// Enrols a new honest customer.
     pub(crate) fn person(&mut self, number: u8) -> Person {
         let keys = Keys::new(1, [number; 32]);
         let person = Person {
@@ -90,7 +90,7 @@ impl World {
         person
     }
 
-    /// Signs a grant and moves its limit into a reserve.
+    /// Signs a spending grant and funds its reserve with the grant's limit.
     pub(crate) fn grant(&mut self, to: &Person, terms: &Terms) {
         let grant = making::grant(&self.network, &self.online, &to.keys, &self.bank_sealing, terms);
         self.sign_as_bank(&grant);
@@ -137,7 +137,7 @@ impl World {
         self.bank().transactions.push(transaction);
     }
 
-    /// Signs any entry, and notes that it was durable before it left.
+    /// Signs an arbitrary log entry and records that it was persisted, then sent.
     pub(crate) fn sign(&mut self, by: &Keys, draft: &Draft, plaintext: &[u8]) -> Made {
         let made = making::entry(&self.network, by, &self.bank_sealing, draft, plaintext, None);
         self.note(&made);
@@ -152,7 +152,7 @@ impl World {
         item
     }
 
-    /// The next payment of a log, under serial 1.
+    /// Signs the payer's next payment under grant serial 1 and advances its log.
     pub(crate) fn pay(&mut self, payer: &mut Person, payee: &Person, amount: u64) -> Made {
         let draft = payer.next(1, amount);
         let made = self.sign(&payer.keys, &draft, &making::payment(payee.keys.author));
@@ -165,7 +165,7 @@ impl World {
         self.facts.acceptances.push(Acceptance { payee, entry: made.id, at_ms, amount });
     }
 
-    /// A receipt, as it reaches the bank.
+    /// Builds a payee's receipt for an entry and delivers it to the bank.
     pub(crate) fn tell(&mut self, by: &Person, of: &Made, verdict: u8, freezes_epoch: u32) {
         let (network, sealing) = (self.network, self.bank_sealing);
         let receipt = making::receipt(&network, &by.keys, &sealing, of, verdict, freezes_epoch);
@@ -177,7 +177,7 @@ impl World {
         self.bank().arrivals.push(Arrival { item, step, at_ms: step, gateway: 0, clock_s });
     }
 
-    /// Money out of the reserve to the payee.
+    /// Pays an entry from the payer's reserve and records the final outcome as settled.
     pub(crate) fn settle(&mut self, made: &Made, payer: &Person, payee: &Person, amount: u64) {
         let author = payer.keys.author;
         let moved = [
@@ -193,13 +193,14 @@ impl World {
         self.bank().answers.push(answer);
     }
 
-    /// It reaches the bank and is settled there.
+    /// Delivers an entry to the bank and settles it.
     pub(crate) fn through(&mut self, made: &Made, payer: &Person, payee: &Person, amount: u64) {
         self.arrive(&made.bytes);
         self.settle(made, payer, payee, amount);
     }
 
-    /// The facts, with the balances that the bank states now.
+    /// Returns the observations so far, with the bank's reported balances and clock brought up to
+    /// date.
     pub(crate) fn facts(&mut self) -> Facts {
         let mut balances: BTreeMap<(Account, [u8; 3]), i64> = BTreeMap::new();
         let clock_s = self.clock_s;
@@ -213,8 +214,8 @@ impl World {
         self.facts.clone()
     }
 
-    /// A node that holds these items besides all certificates and grants, with their digest as the tests
-    /// add it up.
+    /// Returns a snapshot of a node that holds all certificates, all grants and `entries`. Its
+    /// digest comes from the simplified test model.
     pub(crate) fn node(&self, node: u32, entries: &[&Made]) -> NodeFacts {
         let mut facts = self.facts.clone();
         let mut held = Held::new(self.network);
@@ -247,9 +248,9 @@ impl World {
     }
 }
 
-/// Terms without anything special.
+/// Returns default grant terms: not bearer, no policy, starting at sequence 0.
 pub(crate) fn terms(serial: u16, limit: u64, guarantee: u64) -> Terms {
-    // Enrolment lives longer than any grant.
+    // The enrolment grant (serial 0) never expires.
     let claim_until = if serial == 0 { u32::MAX } else { CLAIM_UNTIL };
     Terms { serial, flags: 0, limit, guarantee, claim_until, first_sequence: 0, policy: false }
 }
@@ -259,7 +260,7 @@ impl Person {
         self.keys.author
     }
 
-    /// A payment that would come next.
+    /// Drafts the next payment in this customer's log, without advancing the log.
     pub(crate) fn next(&self, serial: u16, amount: u64) -> Draft {
         Draft {
             kind: 1,
@@ -278,7 +279,7 @@ impl Person {
     }
 }
 
-/// Three people, of whom the first has 1,000 to promise, with a guarantee of 500.
+/// Creates three customers. The first has a spending grant of 1,000 with a guarantee of 500.
 pub(crate) fn village() -> (World, [Person; 3]) {
     let mut world = World::new();
     let people = [11, 12, 13].map(|number| world.person(number));
@@ -286,7 +287,7 @@ pub(crate) fn village() -> (World, [Person; 3]) {
     (world, people)
 }
 
-/// The village on a good day: two payments are accepted, carried and settled.
+/// Creates a violation-free scenario in which two payments are accepted, replicated and settled.
 pub(crate) fn good_day() -> (World, [Person; 3], [Made; 2]) {
     let (mut world, mut people) = village();
     let [payer, first, second] = &mut people;

@@ -1,4 +1,5 @@
-//! One connected phone: a task that carries its device's frames, and pays on order.
+//! One load-test phone: a task that relays its device's frames over a WebSocket, and pays on
+//! command.
 
 use super::super::device::Device;
 use anyhow::{Context, Result};
@@ -16,13 +17,15 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-/// The default of 128 KiB is zeroed at every read.
+/// WebSocket read buffer size. Kept small because the default 128 KiB buffer is zeroed on every
+/// read.
 const READ_BUFFER_BYTES: usize = 4_096;
 
-/// A session has ended once the gateway has been silent for so long.
+/// Time without a frame from the gateway after which a sync session counts as finished.
 const SILENCE: Duration = Duration::from_millis(250);
 
-/// A phone gets its next order only after [`Event::Done`], except after [`Order::Connect`].
+/// A command for a phone task. The next one may be sent only after [`Event::Done`], except after
+/// [`PhoneCommand::Connect`].
 pub(super) enum Order {
     Pay {
         body: Value,
@@ -30,15 +33,15 @@ pub(super) enum Order {
     },
     /// Opens a new connection.
     Connect(SocketAddr),
-    /// Opens a new connection, and waits for the end of its session.
+    /// Opens a new connection, and waits for its sync session to finish.
     Sync(SocketAddr),
     Disconnect,
 }
 
 pub(super) enum Event {
-    /// The phone has its offline limit.
+    /// The phone has received its offline spending limit.
     Ready { phone: usize, wall_code: Value },
-    /// The phone has carried out its order. After a payment, it has verified the bank's outcome.
+    /// The phone has completed its command. For a payment, it has verified the bank's settlement.
     Done { phone: usize, latency: Duration },
 }
 
@@ -69,7 +72,7 @@ async fn serve(
 ) -> Result<()> {
     let mut socket = Some(connect(&mut device, bank).await?);
     let (mut is_ready, mut unsettled) = (false, None::<(String, Instant)>);
-    // When the awaited session began, and whether the gateway has answered in it.
+    // Start time of the awaited sync session, and whether the gateway has responded yet.
     let mut session = None::<(Instant, bool)>;
     let done = |since: Instant| {
         drop(reports.try_send(Ok(Event::Done { phone, latency: since.elapsed() })))

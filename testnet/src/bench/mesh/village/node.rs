@@ -1,4 +1,4 @@
-//! A node of a village, with one link and its store in memory.
+//! A village node with a single link and an in-memory store.
 
 use anyhow::Result;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
@@ -81,7 +81,7 @@ impl Node {
         };
     }
 
-    /// Does the work that is due by `now`.
+    /// Fires all timers that are due by `now`.
     pub(super) fn catch_up(&mut self, now: u64) {
         while self.wake_ms.take_if(|due| *due <= now * 1_000).is_some() {
             self.handle(now, Input::Tick);
@@ -101,7 +101,7 @@ impl Node {
         }
     }
 
-    /// Passes on what this node has sent. Returns its bytes.
+    /// Delivers this node's outgoing frames to `to`. Returns their total size in bytes.
     pub(super) fn deliver(&mut self, now: u64, to: &mut Self) -> usize {
         let frames = mem::take(&mut self.sent);
         to.verify_ahead(frames.iter().filter_map(|frame| frame.strip_prefix(&[TAG_ITEM])));

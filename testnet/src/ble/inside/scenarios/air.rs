@@ -1,5 +1,5 @@
-//! How a payee is on the air, by what its kernel tells the controller: virtual controllers send at once, whatever the
-//! interval.
+//! Scenarios for the payee's Bluetooth advertising. Intervals are read from the kernel's commands
+//! to the controller, because virtual controllers ignore them and send immediately.
 
 use super::super::node::until;
 use super::super::{Guest, Seen, count, restart_bluetoothd};
@@ -9,19 +9,21 @@ use std::process::{Child, Command, Stdio};
 
 /// The payee's adapter.
 const ADAPTER: &str = "hci0";
-/// What the driver warns of when payers need long to find it.
+/// Warning that the driver logs when slow advertising delays discovery by payers.
 const WARNING: &str = "BlueZ advertises this device only every 1.28 s";
-/// How often BlueZ before 5.77 has a device advertised, whatever that asks for, and how often the driver asks for at least
-/// while somebody waits, milliseconds.
+/// Advertising interval that BlueZ before 5.77 uses regardless of the one requested, in
+/// milliseconds.
 const SLOW_MS: u64 = 1_280;
+/// Longest advertising interval that the driver requests while awaiting a payment, in milliseconds.
 const FAST_MS: u64 = 100;
-/// BlueZ's configuration of `docs/guides/laptops.md`, and the other one with which it takes what programs ask for.
+/// BlueZ configuration from `docs/guides/laptops.md`, which sets a fast advertising interval.
 const BY_OWNER: &str =
     "[GATT]\nChannels = 1\n[LE]\nMinAdvertisementInterval = 160\nMaxAdvertisementInterval = 160\n";
+/// BlueZ configuration that honours the advertising interval requested by applications.
 pub(super) const BY_PROGRAMS: &str = "[General]\nExperimental = true\n[GATT]\nChannels = 1\n";
 
-/// Pays somebody whose adapter has classic Bluetooth, too, and can be discovered: BlueZ prefers that, and our service is
-/// not there.
+/// Pays a payee whose adapter is also discoverable over classic Bluetooth. BlueZ prefers that
+/// transport, which does not offer the payment service.
 pub(super) fn pay_discoverable(guest: &mut Guest) -> Result<Seen> {
     set_discoverable(true)?;
     let paid = super::pay(guest, &["--gatt-only"]);
@@ -29,7 +31,8 @@ pub(super) fn pay_discoverable(guest: &mut Guest) -> Result<Seen> {
     paid
 }
 
-/// How often a payee is advertised, and whether its log says that this is too seldom.
+/// Checks the payee's advertising interval under each BlueZ configuration, and that only the slow
+/// one logs a warning.
 pub(super) fn intervals(guest: &mut Guest) -> Result<Seen> {
     let debian = super::channels(1);
     for (configuration, ms, warnings) in
@@ -49,9 +52,9 @@ pub(super) fn intervals(guest: &mut Guest) -> Result<Seen> {
     Ok(format!("every {SLOW_MS} ms as Debian has it, every {FAST_MS} ms as configured").into())
 }
 
-/// Whether others find the adapter by classic Bluetooth.
+/// Sets whether the adapter is discoverable over classic Bluetooth.
 fn set_discoverable(wanted: bool) -> Result<()> {
-    // For longer than the three minutes that are the default.
+    // Disable the default three-minute timeout.
     set_property("DiscoverableTimeout", "variant:uint32:0")?;
     set_property("Discoverable", &format!("variant:boolean:{wanted}"))
 }
@@ -66,7 +69,7 @@ fn set_property(name: &str, value: &str) -> Result<()> {
     Ok(())
 }
 
-/// BlueZ's monitor: it keeps what passes between the kernel and the payee's controller.
+/// A `btmon` process that records the HCI traffic between the kernel and the payee's controller.
 struct Monitor {
     process: Child,
     trace: PathBuf,
@@ -79,7 +82,7 @@ impl Monitor {
         Ok(Self { process: command.spawn().context("btmon")?, trace })
     }
 
-    /// The longest intervals that the controller was told to advertise at, in order.
+    /// Returns the maximum advertising interval of each command sent to the controller, in order.
     fn intervals_ms(&self) -> Result<Vec<u64>> {
         let output = Command::new("btmon").arg("--read").arg(&self.trace).output();
         Ok(intervals_ms(&String::from_utf8_lossy(&output.context("btmon")?.stdout)))
@@ -88,13 +91,14 @@ impl Monitor {
 
 impl Drop for Monitor {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // Ignore errors: the process may already have exited.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-/// From btmon's text. What BlueZ asks of the kernel has such lines as well.
+/// Parses the maximum advertising intervals from `btmon` output. Uses only HCI commands, because
+/// BlueZ's management commands contain the same field.
 fn intervals_ms(text: &str) -> Vec<u64> {
     let mut is_command = false;
     let mut found = Vec::new();

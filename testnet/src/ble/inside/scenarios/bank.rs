@@ -1,5 +1,5 @@
-//! In the end everybody reaches the bank, over the network: what was accepted over the air settles,
-//! each payment once, and the books hold.
+//! Final scenario: every device connects to the bank over the network. Each payment accepted over
+//! Bluetooth must settle exactly once, and the accounts must balance.
 
 use super::super::node::{Node, until};
 use super::super::{Guest, Seen};
@@ -8,14 +8,15 @@ use crate::town::process::{Process, first_listening};
 use anyhow::{Context, Result, ensure};
 use std::collections::BTreeSet;
 
-/// Who hands in: the payers of what was accepted, and the cheat and its clone.
+/// Devices that connect to the bank, including the double spender and its clone.
 const PEOPLE: [&str; 6] = ["asha", "ravi", "sita", "mira", "kiran", "clone"];
 
 pub(super) fn settles(guest: &mut Guest) -> Result<Seen> {
     let log = guest.payload.join("gateway.log");
     let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
     let mut gateway = Process::start(&guest.program("hundi-gateway"), &guest.bank(), &log, &args)?;
-    // Its books came here as a copy, and are the newest.
+    // The gateway detects that its journal was copied. Confirm that the copy is the latest, so that
+    // it resumes.
     let _: serde_json::Value = gateway.client().post("/v1/resume", &serde_json::json!({}))?;
     let bank = first_listening(gateway.client())?.to_string();
     let mut nodes: Vec<Node> = Vec::new();

@@ -1,14 +1,14 @@
-//! A device that was copied pays at two stalls that never meet; somebody walks from one to the
-//! other.
+//! Double-spend scenario: a device and its clone pay two stalls that are never in range of each
+//! other, and a third device travels between the stalls.
 
 use super::super::{Guest, Seen};
 use anyhow::{Result, ensure};
 
-/// What both stalls are promised.
+/// Amount paid to each stall.
 const PROMISED: &str = "7.00";
 
-/// Both payees accept; the walker's visit to the second stall proves it there, and the next visit
-/// to the first one proves it there, too.
+/// Checks that both stalls accept the conflicting payments, and that each holds a double-spend
+/// proof once the travelling device has brought it the other stall's payment.
 pub(super) fn double_spend(guest: &mut Guest) -> Result<Seen> {
     let mut paid = Vec::new();
     let mut author = None;

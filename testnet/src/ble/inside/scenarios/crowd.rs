@@ -1,15 +1,16 @@
-//! Several on one peripheral at the same time. Only controllers that hold several connections do.
+//! Scenario with several simultaneous connections to one peripheral. Needs controllers that support
+//! multiple connections.
 
 use super::super::node::Node;
 use super::super::{Guest, Seen};
 use anyhow::{Result, ensure};
 
-/// Who meets the payee, each on an adapter of its own.
+/// The payers, each with its own adapter.
 const CROWD: [(&str, &str); 3] = [("asha", "hci1"), ("sita", "hci2"), ("mira", "hci3")];
 
-/// Three strangers learn from one what it has, and then want to pay it the same request at the same
-/// time: one gets a receipt, the others a signed refusal, at once or from the mesh: a payee that has
-/// been paid takes its session off the air.
+/// Three new devices sync with the payee, then pay the same request simultaneously. One must get a
+/// receipt and the others a signed refusal, either directly or via the mesh, because the payee
+/// stops advertising a paid request.
 pub(super) fn three(guest: &mut Guest) -> Result<Seen> {
     let payee = guest.start("ravi", "hci0", &[])?;
     let uri = payee.request_by_network("1.00")?;

@@ -1,4 +1,5 @@
-//! What goes away in the middle of a payment: the payee's device, or the daemon of the system.
+//! Scenarios that interrupt a payment by killing the payee's device or the system's Bluetooth
+//! stack.
 
 use super::super::node::Node;
 use super::super::{Guest, Seen, count, restart_bluetoothd};
@@ -6,16 +7,16 @@ use anyhow::{Result, bail, ensure};
 use hundi_transports::conformance::PATIENCE;
 use std::time::{Duration, Instant};
 
-/// What the payee's driver writes into its log for each fragment that has arrived.
+/// Log text that the payee's Bluetooth driver writes for each received fragment.
 const ARRIVED: &str = "owner::connections: written address=";
-/// Fragments of a stranger's offer at BlueZ's MTU, 517.
+/// Number of fragments in a first-time payer's offer at BlueZ's MTU of 517.
 const FRAGMENTS: usize = 4;
-/// Starts of a payee's device: BlueZ lays a service out in six ways, by chance.
+/// Number of times the payee is started. BlueZ picks one of six service layouts at random.
 const STARTS: usize = 6;
-/// How long the payer waits for an answer that does not come.
+/// Time that the payer waits for a response to the interrupted payment, in seconds.
 const WAIT_S: u64 = 5;
 
-/// Which fragment of the payer's first message the payee does not survive.
+/// The fragment of the payer's first message at which the payee is killed.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum When {
     First,
@@ -33,8 +34,8 @@ impl When {
     }
 }
 
-/// The payee's device dies with that fragment. Until its owner switches it on again the payment is
-/// not confirmed; then the two meet and it is received, once.
+/// Kills the payee at the given fragment. The payment must stay unconfirmed until the payee
+/// restarts, and then be received exactly once.
 pub(super) fn vanish(guest: &mut Guest, when: When) -> Result<Seen> {
     let payee = guest.start("sita", "hci0", &["--gatt-only"])?;
     let payer = guest.start("asha", "hci1", &["--gatt-only"])?;
@@ -56,14 +57,15 @@ pub(super) fn vanish(guest: &mut Guest, when: When) -> Result<Seen> {
     resume(guest, &payer, &payee, &uri, &first.id)?;
     payer.stop()?;
     payee.stop()?;
-    // BlueZ has five places for advertisements, and does not give back that of a program that was
-    // killed while it took one: the devices of the other scenarios are to find theirs.
+    // BlueZ has five advertisement slots, and leaks one if a process is killed while registering
+    // it. Restart it so that later scenarios have free slots.
     restart_bluetoothd(None)?;
     Ok(format!("{arrived} fragments had arrived; {} then, received later, once", first.state)
         .into())
 }
 
-/// What both devices need of the system goes with the first fragment, and comes back.
+/// Calls `interrupt` to take Bluetooth down and up after the first fragment, then checks that the
+/// payment completes.
 pub(super) fn interrupted(guest: &mut Guest, interrupt: fn() -> Result<()>) -> Result<Seen> {
     let payee = guest.start("sita", "hci0", &["--gatt-only"])?;
     let payer = guest.start("asha", "hci1", &["--gatt-only"])?;
@@ -84,8 +86,8 @@ pub(super) fn interrupted(guest: &mut Guest, interrupt: fn() -> Result<()>) -> R
     Ok(format!("{} then, received when it was back, once", first.state).into())
 }
 
-/// The payee's device is switched off and on between payments. The payer's system remembers the
-/// services of its earlier starts.
+/// Restarts the payee between payments, while the payer's system still caches the payee's earlier
+/// GATT services.
 pub(super) fn restarts(guest: &mut Guest) -> Result<Seen> {
     let payer = guest.start("asha", "hci1", &["--gatt-only"])?;
     let mut slowest = Duration::ZERO;
@@ -101,7 +103,8 @@ pub(super) fn restarts(guest: &mut Guest) -> Result<Seen> {
     Ok(format!("received after each of {STARTS} starts, the slowest after {ms} ms").into())
 }
 
-/// Paying the same link again is the same payment, and in the end both have it, once.
+/// Pays the same request again. Checks that this resumes the same payment, and that the payee
+/// records it exactly once.
 fn resume(guest: &mut Guest, payer: &Node, payee: &Node, uri: &str, id: &str) -> Result<()> {
     let again = payer.pay(uri, PATIENCE.as_secs())?;
     ensure!(again.id == id, "paying again made another payment");

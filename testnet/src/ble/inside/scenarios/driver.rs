@@ -1,5 +1,5 @@
-//! The driver alone, beside BlueZ without it (`transports/ble/examples/two_adapters`): how long the
-//! least takes that anything takes here, and what share of it our link has.
+//! Compares the Bluetooth driver alone with raw BlueZ (`transports/ble/examples/two_adapters`): the
+//! minimum achievable latency, and the share of raw throughput that the link layer reaches.
 
 use super::super::{Guest, Seen, restart_bluetoothd};
 use super::air::BY_PROGRAMS;
@@ -7,9 +7,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::process::{Command, Stdio};
 
-/// Runs one of its measurements. Its figures get that one's name in front.
+/// Runs one `two_adapters` measurement, and prefixes its results with the measurement's name.
 pub(super) fn measures(guest: &Guest, arguments: &[&str]) -> Result<Seen> {
-    // BlueZ connects to an address that it has not seen only as an experiment.
+    // BlueZ connects to an undiscovered address only in experimental mode.
     restart_bluetoothd(Some(BY_PROGRAMS))?;
     let mut command = Command::new(guest.program("two_adapters"));
     let output = command.args(arguments).stdin(Stdio::null()).output();
@@ -22,7 +22,8 @@ pub(super) fn measures(guest: &Guest, arguments: &[&str]) -> Result<Seen> {
     Ok(seen)
 }
 
-/// Every number of `value`, by its path; of times how they are spread.
+/// Records every number in `value` under its JSON path. Arrays of times are recorded as
+/// percentiles.
 fn flatten(path: &str, value: &Value, seen: &mut Seen) {
     if let Some(number) = value.as_u64() {
         seen.figures.insert(path.to_owned(), number);

@@ -1,6 +1,6 @@
-//! Another stack as the payer's radio, written from `docs/protocol/ble.md` alone (`testnet/ble/foreign`): what
-//! our wallet has signed it takes to our payee, and brings the answer. And the same stack as an
-//! attacker.
+//! Interoperability and attack scenarios that use an independent Bluetooth client
+//! (`testnet/ble/foreign`), written only from `docs/protocol/ble.md`. The client delivers a payment
+//! signed by a hundi wallet to a hundi payee and returns the response, or attacks the payee.
 
 use super::super::node::{Node, until};
 use super::super::{Guest, Seen};
@@ -15,15 +15,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::Arc;
 
-/// The adapter that the other stack takes for itself.
+/// The adapter that the independent client uses exclusively.
 const ADAPTER: &str = "hci1";
-/// What it does to a payee; after each, somebody honest must be able to pay.
+/// Attacks on the payee. An honest payment must succeed after each one.
 const ATTACKS: [&str; 6] =
     ["garbage", "slow", "endless", "wrong_key", "replay", "hundred_connections"];
-/// The attack that makes a payment, once.
+/// The only attack that includes a valid payment, which must be received exactly once.
 const PAYS: &str = "replay";
 
-/// What the foreign central prints.
+/// JSON output of `payer.py`.
 #[derive(Debug, Deserialize)]
 struct Paid {
     found_ms: u64,
@@ -34,7 +34,7 @@ struct Paid {
     receipt_hex: String,
 }
 
-/// What an attack prints.
+/// JSON output of `attacker.py`.
 #[derive(Debug, Deserialize)]
 struct Attacked {
     held: bool,
@@ -44,7 +44,8 @@ struct Attacked {
     figures: serde_json::Value,
 }
 
-/// The wallet signs and is switched off; the other stack pays with what it signed.
+/// Signs a payment with the wallet, stops the wallet, and delivers the payment with the independent
+/// client.
 pub(super) fn pays(guest: &mut Guest, bearer: &str) -> Result<Seen> {
     let payee = guest.start("ravi", "hci0", &[])?;
     let uri = payee.request("4.00")?;
@@ -70,7 +71,7 @@ pub(super) fn pays(guest: &mut Guest, bearer: &str) -> Result<Seen> {
     Ok(seen)
 }
 
-/// A payee under attack, in one way after the other; after each somebody honest pays it.
+/// Runs each attack against one payee, followed by an honest payment.
 pub(super) fn attacks(guest: &mut Guest) -> Result<Seen> {
     let payee = guest.start("ravi", "hci0", &[])?;
     for attack in ATTACKS {
@@ -105,14 +106,14 @@ fn attacked(guest: &mut Guest, payee: &Node, attack: &str) -> Result<()> {
         guest.accepted.push(signed.id.clone());
         honest = payee.request("4.00")?;
     }
-    // Its device needs the store.
+    // Release the wallet's store, which its daemon is about to open.
     drop(signed);
     let payer = guest.start("asha", ADAPTER, &[])?;
     guest.accepted.push(payer.pay_received(&honest)?.id);
     payer.stop()
 }
 
-/// What a wallet has signed, for others to take to its payee.
+/// A signed payment, exported to a file for the independent client to deliver.
 struct Signed {
     id: String,
     offer: PathBuf,
@@ -130,7 +131,8 @@ fn sign(guest: &mut Guest, uri: &str) -> Result<Signed> {
 }
 
 impl Signed {
-    /// What somebody brought is a receipt to the wallet, and the payee has the payment once.
+    /// Checks that the wallet accepts the response as a receipt, and that the payee has the payment
+    /// exactly once.
     fn is_received_with(&mut self, receipt_hex: &str, payee: &Node) -> Result<()> {
         self.wallet.take_answer(receipt_hex)?;
         ensure!(self.wallet.state(&self.id)? == "received", "what it brought is no receipt");
@@ -140,7 +142,8 @@ impl Signed {
     }
 }
 
-/// Runs one of its programs while it has the adapter, and gives the adapter back.
+/// Runs one of the independent client's scripts with exclusive use of the adapter, then returns the
+/// adapter to BlueZ.
 fn on_its_own(guest: &Guest, program: &str, args: &[PathBuf]) -> Result<Output> {
     adapter("down")?;
     let mut command = Command::new(guest.payload.join("python/python"));
@@ -150,7 +153,7 @@ fn on_its_own(guest: &Guest, program: &str, args: &[PathBuf]) -> Result<Output> 
     Ok(output)
 }
 
-/// The payer's adapter goes and comes back.
+/// Brings the payer's adapter down and up again.
 pub(super) fn switch_off_and_on() -> Result<()> {
     adapter("down")?;
     switch_on()
@@ -166,8 +169,8 @@ fn adapter(what: &str) -> Result<()> {
     Ok(())
 }
 
-/// A wallet without its daemon: what it offers, and what it makes of an answer. Nothing that it is
-/// shown here is kept.
+/// A wallet engine without its daemon, used to export offers and process responses. Persists
+/// nothing.
 struct Wallet {
     engine: hundi_engine::Engine,
     shelf: Overlay,

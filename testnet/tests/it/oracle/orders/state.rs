@@ -12,7 +12,7 @@ pub(crate) struct Order {
     pub(super) is_manual: bool,
     pub(super) expires_at: u64,
     pub(super) is_cancelled: bool,
-    /// Every payment that took money. All but the last have returned it.
+    /// Every payment that placed a hold. All but the last have been released.
     pub(super) payments: Vec<Payment>,
     pub(super) captured: u64,
     pub(super) refunded: u64,
@@ -23,7 +23,7 @@ pub(super) struct Payment {
     pub(super) key: String,
     pub(super) id: String,
     pub(super) payer: Customer,
-    /// When the money returns, unless it is captured first.
+    /// Time at which the hold is released, unless it is captured first.
     pub(super) until: u64,
     pub(super) stage: Stage,
 }
@@ -47,7 +47,7 @@ pub(super) enum Status {
 }
 
 impl Status {
-    /// The code that refuses a request which needs another status.
+    /// Returns the error code for a request that is invalid in this status.
     pub(super) fn code(self) -> &'static str {
         match self {
             Self::Open => "order-unpaid",
@@ -73,7 +73,7 @@ impl Order {
         }
     }
 
-    /// The payment whose money is held or captured.
+    /// Returns the payment whose money is currently held or captured.
     pub(super) fn live_payment(&self, now: u64) -> Option<&Payment> {
         let is_live =
             matches!(self.status(now), Status::Processing | Status::Authorized | Status::Paid);

@@ -1,5 +1,5 @@
-//! No dead ends at the till: however a customer pays and whoever has a network, either the shop's
-//! own device verifies the payment or no money leaves.
+//! Tests every payment method at a shop, with each side online, offline or at a village hub. Either
+//! the shop's own device verifies the payment, or no money moves.
 
 use super::{BOXES, Phone, Street, admin, invite};
 use crate::until;
@@ -22,7 +22,7 @@ enum Payee {
     SaleCode,
     WallCode,
     Saved,
-    /// As typed into the customer portal.
+    /// An account ID, as typed into the customer portal.
     AccountId,
     Alias,
     Request,
@@ -52,7 +52,7 @@ const WAYS: [(Payee, Funds); 12] = [
     (Payee::Share, Funds::Account),
 ];
 const PRICE: u64 = 300;
-/// More than one half of a limit.
+/// A price above half the offline limit, so that the payment needs both of the limit's grants.
 const PRICE_IN_PARTS: u64 = 55_000;
 
 fn text(value: &Value) -> &str {
@@ -89,7 +89,7 @@ impl Party {
         });
     }
 
-    /// Calls the customer API. Returns the response or the problem.
+    /// Calls the customer API. Returns the response body or the error.
     fn bank(&self, path: &str, key: &str, order: Value) -> Value {
         let call = json!({ "path": path, "token": self.token, "key": key, "order": order });
         outcome(self.phone.call("/v1/counter", call))
@@ -111,7 +111,7 @@ impl Party {
         outcome(self.phone.call("/v1/receipts/verify", json!({ "text": code })))
     }
 
-    /// Opens a bill with one share per payer.
+    /// Opens a shared bill with one share per payer.
     fn split(&self, payers: &[&Self]) {
         let shares: Vec<_> =
             payers.iter().map(|it| json!({ "from": it.account, "amount_minor": PRICE })).collect();
@@ -215,7 +215,7 @@ fn pay_in_every_way(
         }
     }
 
-    // The bank later reports exactly these payments under the same IDs, so none counts twice.
+    // The bank later lists exactly these payments under the same IDs, so none is counted twice.
     let list: Value =
         bank.client().get(&format!("/v1/accounts/{}/payments", text(&shop.account))).unwrap();
     let online =
@@ -223,7 +223,8 @@ fn pay_in_every_way(
     assert_eq!(online.map(|it| [it["id"].clone(), it["at"].clone()]).collect::<Vec<_>>(), verified);
 }
 
-/// Pays, has the shop scan the payer's screen, and returns the payment as the shop sees it.
+/// Pays from the offline limit, scans the payer's QR codes at the shop, and returns the shop's view
+/// of the payment.
 fn pay_from_limit(payer: &Phone, shop: &Phone, order: Value, row: &str) -> Value {
     let path = format!("/v1/payments/{}", text(&payer.post("/v1/payments", order)["id"]));
     until(row, || {
@@ -273,7 +274,8 @@ fn a_receipt_proves_only_what_its_payee_was_credited() {
     let bill = ravi.verify(text(&lata.receipt(&last)["code"]));
     assert_eq!(bill["amount_minor"], 2 * PRICE);
 
-    // The shop misses a key rotation. Every share still proves the same payment.
+    // The shop is offline during a key rotation. Each share's receipt must still verify as the same
+    // payment.
     ravi.road.close();
     bank.close().unwrap();
     let gateway = Binaries::find().unwrap().gateway;

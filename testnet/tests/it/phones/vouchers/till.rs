@@ -1,4 +1,5 @@
-//! Every kind of voucher pays towards a sale, with the shop online, offline and at a box.
+//! Tests paying part of a sale with each kind of voucher, with the shop online, offline or at a
+//! village hub.
 
 use super::super::village::{BOXES, Street};
 use super::super::{ask, keeps_page};
@@ -16,13 +17,15 @@ enum Kind {
     Bound,
 }
 
-/// Three vouchers of ₹100 pay a sale of ₹250: the kind, the button that scans it, and the result.
+/// Three ₹100 vouchers that pay a ₹250 sale: each one's kind, the button that scans it, and the
+/// expected text.
 const SALE: [(Kind, &str, &str); 3] = [
     (Kind::Printed, "Scan their screen", "Ask for ₹150"),
     (Kind::Bound, "Scan another", "Ask for ₹50"),
     (Kind::Paper, "Scan another", "Give ₹50 change"),
 ];
-/// The shop's connection, the state of its vouchers, and the day's total after the sale.
+/// Test cases: the shop's connectivity, the expected voucher status text, and the day's total after
+/// the sale.
 const CONNECTIONS: [(&str, &str, &str); 3] = [
     ("online", "The money is on your account", "today ₹300"),
     ("offline", "cannot know", "today ₹600"),
@@ -100,7 +103,8 @@ fn every_kind_pays_towards_a_sale_and_the_first_shop_at_a_box_wins() {
             shop.sees(today).unwrap();
         }
 
-        // The second shop is warned even after a power cut, and loses although it syncs first.
+        // The hub warns a second shop about a used voucher, even after a power cut. That shop is
+        // not paid, although it reaches the bank first.
         home.cut_power().unwrap();
         street.at_box(|| home.power_on());
         roads[1].close();

@@ -12,32 +12,32 @@ use crate::bluez::note::{Attempt, TaskEvent};
 use crate::bluez::owner::Owner;
 use crate::bluez::{address, server};
 
-/// An attempt to connect that goes on.
+/// An outgoing connection attempt in progress.
 pub(super) struct PendingConnection {
     pub(super) number: Attempt,
     pub(super) address: bluer::Address,
     pub(super) task: AbortHandle,
 }
 
-/// A connection that is there.
+/// An established connection.
 pub(super) struct OpenConnection {
     pub(super) address: bluer::Address,
-    /// Who made it.
+    /// The local role: central for an outgoing connection, peripheral for an incoming one.
     role: Role,
     carrier: Carrier,
 }
 
 enum Carrier {
-    /// It has sockets; dropping these ends it.
+    /// The connection has its own sockets. Dropping these senders closes it.
     Sockets { values: mpsc::Sender<Vec<u8>>, _closing: oneshot::Sender<()> },
-    /// A central that uses this end's service, with the longest value of its MTU.
+    /// A central uses the local GATT service. `bytes_max` is the largest value that its MTU allows.
     Service { bytes_max: usize },
-    /// It ends; nothing goes there any more.
+    /// The connection is closing and accepts no more values.
     Ending,
 }
 
 impl Owner {
-    /// A connection with sockets is ready.
+    /// Registers a new connection that has its own sockets, and starts its IO task.
     pub(super) fn open(
         &mut self,
         address: bluer::Address,
@@ -46,7 +46,7 @@ impl Owner {
         beacon: Option<Beacon>,
     ) {
         let connection = ConnectionId(self.number());
-        // The radio hands over so many at once and no more.
+        // The radio never has more than `unsent_max` writes outstanding.
         let (values, to_send) = mpsc::channel(self.config.radio.unsent_max.max(1));
         let (closing, closed) = oneshot::channel();
         let bytes_max = bearer.bytes_max();
@@ -58,12 +58,12 @@ impl Owner {
         self.pump.input(Input::Connected { connection, address, role, bytes_max, beacon });
     }
 
-    /// A central has written to this end's service; the first time, it has connected.
+    /// Handles a central's write to the local GATT service. The first write opens a connection.
     pub(super) fn wrote(&mut self, address: bluer::Address, mtu: u16, bytes: Vec<u8>) {
         let Some(station) = &self.station else { return };
         tracing::trace!(%address, mtu, bytes = bytes.len(), "written");
         let bytes_max = server::bytes_max(mtu);
-        // What it wrote before it was ended is not a new connection.
+        // A late write on a closing connection must not open a new one.
         if self.is_ending(address) {
             return;
         }
@@ -103,7 +103,8 @@ impl Owner {
         self.connections.values().any(|open| open.address == address && ending(open))
     }
 
-    /// Hands a value over. The radio is told when it was taken.
+    /// Queues a value for sending. The radio receives `Input::Sent` once it has been written or
+    /// dropped.
     pub(super) fn transmit(&mut self, connection: ConnectionId, bytes: Vec<u8>) {
         let Some(open) = self.connections.get(&connection) else { return };
         let adapter = self.station.as_ref().map_or("", |station| station.adapter.name());
@@ -116,32 +117,34 @@ impl Owner {
             _ => false,
         };
         if !taken {
-            // As if the air had lost it.
+            // Drop the value like a radio loss; the link retransmits it.
             self.pump.input(Input::Sent { connection });
         }
     }
 
-    /// Ends a connection once what was handed over has left; that it is gone is a note.
+    /// Closes a connection after flushing its queued values. A `Gone` task event reports
+    /// completion.
     pub(super) fn disconnect(&mut self, connection: ConnectionId) {
         let Some(open) = self.connections.get_mut(&connection) else { return };
         match core::mem::replace(&mut open.carrier, Carrier::Ending) {
-            // Its task sends what it has, and ends.
+            // The connection's task flushes its queue and exits.
             Carrier::Sockets { .. } | Carrier::Ending => {}
             Carrier::Service { .. } => {
                 let notes = self.notes.clone();
                 self.tasks.spawn(async move {
                     sleep(LAST_VALUE).await;
-                    // The owner has stopped if nobody listens.
+                    // Sending fails only if the owner task has stopped.
                     let _ = notes.send(TaskEvent::Gone { connection }).await;
                 });
             }
         }
     }
 
-    /// A connection is gone, or is to go now.
+    /// Removes a closed connection, releases its device and notifies the radio.
     pub(super) fn gone(&mut self, connection: ConnectionId) {
         if let Some(open) = self.connections.remove(&connection) {
-            // Who has ended it disconnects; the other end of a central's is given time to.
+            // After a local close, disconnect immediately. Otherwise give a remote central time to
+            // disconnect by itself.
             let by_us = matches!(open.carrier, Carrier::Ending);
             let role = if by_us { Role::Central } else { open.role };
             self.release(open.address, role);

@@ -1,6 +1,5 @@
-//! A stand-in for BlueZ's daemon: the part of its D-Bus interface that the driver uses, without any
-//! radio. It does what it is told and keeps what it was asked. It hands out no sockets, so what a
-//! GATT client sends and hears is left to the rig.
+//! Mock BlueZ daemon, which implements the D-Bus calls that the driver uses and records them. It
+//! provides no sockets, so GATT client traffic is left to `hundi-testnet ble`.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -21,34 +20,34 @@ use tokio::task::JoinHandle;
 
 const ADAPTER: &str = "/org/bluez/hci0";
 
-/// What the daemon was asked, and what it answers.
+/// The calls that the mock daemon has recorded, and its configured responses.
 #[derive(Default)]
 pub(crate) struct MockState {
     pub(crate) powered: bool,
-    /// The programs' names on the bus, and the paths, of what is registered.
+    /// Bus name and object path of each registered GATT application.
     pub(crate) applications: Vec<(String, String)>,
     pub(crate) advertisements: Vec<(String, String)>,
-    /// How long registering takes.
+    /// Simulated duration of a registration.
     pub(crate) registering: Duration,
-    /// How many of these there were at once.
+    /// Peak number of simultaneously registered advertisements.
     pub(crate) advertisements_max: usize,
-    /// The programs that have started a discovery and not stopped it.
+    /// Bus names of the clients with a running discovery.
     pub(crate) discoveries: Vec<String>,
-    /// How often one was started.
+    /// Number of `StartDiscovery` calls.
     pub(crate) starts: usize,
-    /// The paths of the devices that were connected to.
+    /// Device path of each `Connect` call.
     pub(crate) connects: Vec<String>,
     /// Whether `Connect` is never answered.
     pub(crate) connect_hangs: bool,
     pub(crate) disconnects: usize,
     pub(crate) removed: usize,
-    /// What the INFO of remote devices holds.
+    /// INFO characteristic value of all remote devices.
     pub(crate) info: Vec<u8>,
-    /// How often it was read.
+    /// Number of characteristic reads.
     pub(crate) reads: usize,
 }
 
-/// The daemon.
+/// The mock daemon.
 pub(crate) struct Bluez {
     pub(crate) asked: Arc<Mutex<MockState>>,
     connection: Arc<SyncConnection>,
@@ -56,7 +55,7 @@ pub(crate) struct Bluez {
     reader: JoinHandle<()>,
 }
 
-/// One of a remote device's characteristics.
+/// A characteristic of a remote device.
 struct Remote {
     uuid: [u8; 16],
     asked: Arc<Mutex<MockState>>,
@@ -74,12 +73,13 @@ pub(crate) fn text(uuid: [u8; 16]) -> String {
     [&hex[..4], &hex[4..6], &hex[6..8], &hex[8..10], &hex[10..]].map(|part| part.concat()).join("-")
 }
 
-/// Who asks.
+/// Returns the caller's bus name.
 fn sender(context: &Context) -> String {
     context.message().sender().map(|name| name.to_string()).unwrap_or_default()
 }
 
-/// A static random address, if `first` has its two highest bits set.
+/// Returns a device's object path. The address is static random if the top two bits of `first` are
+/// set.
 fn path_of(first: u8, number: u8) -> String {
     format!("{ADAPTER}/dev_{first:02X}_00_00_00_00_{number:02X}")
 }
@@ -91,14 +91,14 @@ pub(crate) fn device_path(number: u8) -> String {
 type Shared = Arc<Mutex<MockState>>;
 
 impl Bluez {
-    /// A daemon without an adapter.
+    /// Starts a daemon without an adapter.
     pub(crate) async fn start() -> Self {
         let bluez = Self::unnamed();
         bluez.take_name().await;
         bluez
     }
 
-    /// One whose adapter is there and on before anybody can ask for it.
+    /// Starts a daemon whose adapter is already powered on when it appears on the bus.
     pub(crate) async fn start_with_adapter() -> Self {
         let bluez = Self::unnamed();
         bluez.asked.lock().unwrap().powered = true;
@@ -107,7 +107,7 @@ impl Bluez {
         bluez
     }
 
-    /// Nobody finds it yet.
+    /// Creates a daemon that has not yet claimed the `org.bluez` name.
     fn unnamed() -> Self {
         let (resource, connection) = dbus_tokio::connection::new_system_sync().unwrap();
         let reader = tokio::spawn(async move {
@@ -132,8 +132,8 @@ impl Bluez {
     }
 
     async fn take_name(&self) {
-        // Now and then dbus-tokio never sees the answer to a call that is made on one thread while its
-        // reader begins on another: ask again.
+        // Retry, because dbus-tokio occasionally misses the reply to a call that is made while its
+        // reader is starting on another thread.
         let mut named = self.connection.request_name("org.bluez", false, true, false).await;
         for _ in 0..3 {
             if named.is_err() {
@@ -143,18 +143,18 @@ impl Bluez {
         named.unwrap();
     }
 
-    /// It is gone from the bus, and what it was asked with it.
+    /// Simulates a crash: the daemon leaves the bus and loses its state.
     pub(crate) async fn kill(self) {
         self.connection.release_name("org.bluez").await.unwrap();
         self.hang();
     }
 
-    /// It is there and answers nobody.
+    /// Simulates a hang: the daemon keeps its bus name but stops replying.
     pub(crate) fn hang(self) {
         self.reader.abort();
     }
 
-    /// Plugs the adapter in.
+    /// Adds the adapter.
     pub(crate) fn plug_in(&self) {
         let mut objects = self.objects.lock().unwrap();
         let adapter = objects.register("org.bluez.Adapter1", adapter);
@@ -171,12 +171,12 @@ impl Bluez {
         objects.insert(ADAPTER, &[adapter, gatt, advertising], self.asked.clone());
     }
 
-    /// Pulls it out.
+    /// Removes the adapter.
     pub(crate) fn pull_out(&self) {
         let _: Option<Shared> = self.objects.lock().unwrap().remove(&ADAPTER.into());
     }
 
-    /// Switches it.
+    /// Sets the adapter's power state and signals the change.
     pub(crate) fn set_powered(&self, powered: bool) {
         self.asked.lock().unwrap().powered = powered;
         self.tell(ADAPTER, "org.bluez.Adapter1", "Powered", Box::new(powered));
@@ -192,18 +192,19 @@ impl Bluez {
         self.connection.send(changed.to_emit_message(&path)).unwrap();
     }
 
-    /// A device comes into reach: it advertises this session, or has connected to this end. Its
-    /// service is there, too.
+    /// Adds a device with the hundi GATT service that advertises `session` and may already be
+    /// connected.
     pub(crate) fn appear(&self, number: u8, session: [u8; 16], connected: bool) {
         self.insert(device_path(number), vec![text(session)], connected);
     }
 
-    /// The device that a peripheral is seen as which cannot be connected to.
+    /// Adds a device with a non-resolvable address, as a non-connectable peripheral has.
     pub(crate) fn appear_in_passing(&self, number: u8, session: [u8; 16]) {
         self.insert(path_of(0x3b, number), vec![text(session)], false);
     }
 
-    /// A node that is connected, and of which the daemon tells the services that were found.
+    /// Adds a connected node for which the daemon reports discovered services instead of advertised
+    /// ones.
     pub(crate) fn appear_with_services(&self, number: u8) {
         let generic_access = "00001800-0000-1000-8000-00805f9b34fb".to_owned();
         self.insert(device_path(number), vec![generic_access, text(SERVICE)], true);
@@ -226,7 +227,7 @@ impl Bluez {
         }
     }
 
-    /// A device goes out of reach.
+    /// Disconnects a device, as if it had moved out of range.
     pub(crate) fn disappear(&self, number: u8) {
         let path: dbus::Path<'static> = device_path(number).into();
         if let Some(device) = self.objects.lock().unwrap().data_mut::<Device>(&path) {
@@ -235,7 +236,8 @@ impl Bluez {
         self.tell(&path, "org.bluez.Device1", "Connected", Box::new(false));
     }
 
-    /// What the driver has registered as its characteristic.
+    /// Waits until the driver has registered its service, and returns the characteristic with this
+    /// UUID.
     pub(crate) async fn characteristic(&self, uuid: [u8; 16]) -> Characteristic {
         let (program, path) = loop {
             if let Some(known) = self.asked.lock().unwrap().applications.last() {
@@ -258,7 +260,7 @@ impl Bluez {
         Proxy::new(program.to_owned(), path.to_owned(), PATIENCE, self.connection.clone())
     }
 
-    /// What is notified from now on, to all centrals.
+    /// Returns a stream of the characteristic's future notifications to all centrals.
     pub(crate) async fn notifications(
         &self,
         of: &Characteristic,
@@ -281,7 +283,7 @@ impl Bluez {
     }
 }
 
-/// A characteristic of the driver's.
+/// A characteristic that the driver serves.
 pub(crate) struct Characteristic {
     proxy: Proxy<'static, Arc<SyncConnection>>,
     path: String,
@@ -297,7 +299,7 @@ impl Characteristic {
         options
     }
 
-    /// A central writes, as BlueZ passes it on.
+    /// Forwards a write from the central with this number, as BlueZ would.
     pub(crate) async fn write(&self, number: u8, bytes: Vec<u8>) {
         let options = Characteristic::options(number);
         let interface = "org.bluez.GattCharacteristic1";
@@ -318,7 +320,7 @@ impl Characteristic {
     }
 }
 
-/// The pair of methods that keep a list of what is registered.
+/// Adds `Register...` and `Unregister...` methods that maintain a list of registrations.
 fn register(
     b: &mut IfaceBuilder<Shared>,
     what: &str,
@@ -364,7 +366,7 @@ fn adapter(b: &mut IfaceBuilder<Shared>) {
         Ok(())
     });
     b.method("StopDiscovery", (), (), |context, asked, ()| {
-        // Also of an earlier daemon's: that one is not known here.
+        // The client may also stop a discovery that it started on an earlier daemon.
         asked.lock().unwrap().discoveries.retain(|known| *known != sender(context));
         Ok(())
     });

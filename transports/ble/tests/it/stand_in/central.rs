@@ -1,4 +1,4 @@
-//! The driver as a payer: its payee is not there, or speaks another version.
+//! Tests of the driver as a central, with peers that are missing, unresponsive or incompatible.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use hundi_transports::conformance::PATIENCE;
 use crate::kit::{next, run_on_a_bus, until};
 use crate::stand_in::bluez::{Bluez, device_path};
 
-/// Passes at least between two attempts at one payee.
+/// Minimum interval between two connection attempts to one payee.
 const HALF_A_SECOND: Duration = Duration::from_millis(500);
 
 #[test]
@@ -33,7 +33,7 @@ fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
         assert!(matches!(next(&mut events).await, Some(Event::On { .. })));
         let started = Instant::now();
         let mut given_up = 0;
-        // Where five seconds are too short for one attempt it is asked again.
+        // Pay again if five seconds were too short for even one attempt.
         while given_up == 0 || bluez.asked.lock().unwrap().connects.is_empty() {
             assert!(started.elapsed() < PATIENCE, "no attempt");
             handle.pay(session, vec![16; 1_496], 5_000).await.unwrap();
@@ -48,7 +48,7 @@ fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
         let attempts = asked.connects.len();
         let most = started.elapsed().as_millis() / HALF_A_SECOND.as_millis() + 1;
         assert!(attempts as u128 <= most, "{attempts} attempts, {most} allowed");
-        // The last attempt may have been cut off before it read anything.
+        // The last attempt may have been cancelled before it read INFO.
         assert!(asked.reads <= attempts && asked.reads + 1 >= attempts);
         assert!(asked.disconnects + 1 >= attempts, "it lets go each time");
         assert!(asked.removed + 1 >= attempts, "BlueZ forgets it each time");
@@ -70,7 +70,7 @@ fn a_payee_that_is_not_seen_is_looked_for_anew_again_and_again() {
         let started = Instant::now();
         handle.pay(session, vec![16; 300], PATIENCE.as_millis() as u64).await.unwrap();
         until("it looks for the fifth time", || bluez.asked.lock().unwrap().starts >= 5).await;
-        // Every 1.5 s, and perhaps once for the mesh before.
+        // One scan starts every 1.5 s, possibly after an initial mesh scan.
         let asked = bluez.asked.lock().unwrap();
         let most = started.elapsed().as_millis() / 1_500 + 2;
         assert!(asked.starts as u128 <= most, "{} starts, {most} allowed", asked.starts);
@@ -89,8 +89,9 @@ fn only_what_advertises_and_can_be_connected_to_is_connected_to() {
             (asked.powered, asked.info) = (true, vec![2; 15]);
         }
         bluez.plug_in();
-        // One that is connected shows its services, not what it advertises; one under a passing
-        // address is a peripheral that was connected; one is a node without a beacon.
+        // Device 9 is connected, so BlueZ reports its cached services. Device 8 has the
+        // non-connectable address of a recently disconnected peripheral. Only device 1, a node
+        // without a beacon, is eligible.
         bluez.appear_with_services(9);
         bluez.appear_in_passing(8, SERVICE);
         bluez.appear(1, SERVICE, false);
@@ -98,7 +99,8 @@ fn only_what_advertises_and_can_be_connected_to_is_connected_to() {
         let (handle, mut events) = start(config).unwrap();
         assert!(matches!(next(&mut events).await, Some(Event::On { .. })));
         let connects = || bluez.asked.lock().unwrap().connects.clone();
-        // Its INFO is that of another version: it fails, and is tried again after the others.
+        // Device 1 has an unsupported INFO version, so it fails and is retried after any other
+        // candidates.
         while connects().iter().filter(|path| **path == device_path(1)).count() < 2 {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }

@@ -1,5 +1,5 @@
-//! Centrals at the driver's service: two strangers at once over one notifier, a payer, one that
-//! goes.
+//! Tests of the driver as a peripheral: concurrent centrals on one GATT service, and advertisement
+//! registration.
 
 use std::time::{Duration, Instant};
 
@@ -16,13 +16,13 @@ use tokio::sync::mpsc;
 use crate::kit::{next, run_on_a_bus, until, wait_for};
 use crate::stand_in::bluez::{Bluez, Characteristic};
 
-/// A central: the pure end of a link, whose fragments BlueZ's stand-in passes on.
+/// A simulated central: a sans-IO link whose fragments pass through the mock daemon.
 struct Central {
     number: u8,
     link: Link,
 }
 
-/// Centrals, and what the driver notifies all of them of.
+/// The simulated centrals and the notification stream that they share.
 struct Centrals {
     started: Instant,
     write: Characteristic,
@@ -41,7 +41,8 @@ impl Centrals {
         u64::try_from(self.started.elapsed().as_millis()).unwrap()
     }
 
-    /// Passes on what all have to say, until something was said to one of them.
+    /// Exchanges fragments until a central's link emits an event. Returns that central's number and
+    /// the event.
     async fn until_said(&mut self) -> (u8, Said) {
         loop {
             let now_ms = self.now_ms();
@@ -94,12 +95,12 @@ fn strangers_and_a_payer_share_one_service() {
         let write = bluez.characteristic(WRITE).await;
         let mut centrals = Centrals { started: Instant::now(), write, notified, centrals: vec![] };
 
-        // INFO says what the advertisement says, under the id of now.
+        // INFO contains the advertised beacon, with the current id.
         let value = bluez.characteristic(INFO).await.read(1).await;
         let beacon = info::decode(&value).unwrap().beacon.unwrap();
         assert_eq!(beacon.fingerprint, fingerprint(&[9; 32], beacon.id));
 
-        // Two strangers at once.
+        // Two mesh peers connect concurrently.
         centrals.add(1, Callee::Stranger);
         centrals.add(2, Callee::Stranger);
         let mut greetings = Vec::new();
@@ -133,7 +134,7 @@ fn strangers_and_a_payer_share_one_service() {
         };
         let (links, ()) = tokio::join!(talk, hear);
 
-        // One closes, one goes away.
+        // Central 1 closes its link, and central 2 moves out of range.
         let now_ms = centrals.now_ms();
         let at = centrals.centrals.iter().position(|central| central.number == 1).unwrap();
         centrals.centrals[at].link.close(now_ms);
@@ -155,7 +156,7 @@ fn strangers_and_a_payer_share_one_service() {
         assert!(downs.contains(&(link_of(1), CloseReason::ClosedThere)), "{downs:?}");
         assert!(downs.contains(&(link_of(2), CloseReason::Cut)), "{downs:?}");
 
-        // A payer: the offer in the first message, the receipt in the answer.
+        // A payer sends its offer in the first message and gets the receipt in response.
         let key = LinkKey::from_bytes([77; 32]);
         let session = Session { uuid: [5; 16], key: key.public(), psm: None };
         handle.invite(Some((session, key))).await.unwrap();
@@ -178,7 +179,8 @@ fn strangers_and_a_payer_share_one_service() {
     });
 }
 
-/// BlueZ numbers advertisements, and an earlier one must have gone for the next to have its number.
+/// BlueZ numbers advertisements, so the previous one must be unregistered for the next to reuse its
+/// number.
 #[test]
 #[ignore = "quick: needs dbus"]
 fn one_advertisement_goes_before_the_next_one_comes() {
@@ -194,7 +196,7 @@ fn one_advertisement_goes_before_the_next_one_comes() {
         for number in 0..11 {
             let key = LinkKey::from_bytes([number + 1; 32]);
             let session = Session { uuid: [number; 16], key: key.public(), psm: None };
-            // The last one comes by itself: whatever took the tenth off the air unnoticed.
+            // The eleventh advertisement comes from the periodic renewal, without a command.
             if number < 10 {
                 handle.invite(Some((session, key))).await.unwrap();
             }
@@ -211,7 +213,7 @@ fn one_advertisement_goes_before_the_next_one_comes() {
     });
 }
 
-/// BlueZ never takes back what it was putting on the air when its owner went, and has five places.
+/// BlueZ leaks one of its five slots if an advertisement's owner exits during registration.
 #[test]
 #[ignore = "quick: needs dbus"]
 fn who_stops_while_it_is_put_on_the_air_waits_and_takes_it_back() {

@@ -1,4 +1,5 @@
-//! The adapter is missing, off, pulled out, back; the daemon dies, is started again, hangs.
+//! Tests of recovery from a missing, powered-off or unplugged adapter, and from a daemon that
+//! crashes, restarts or hangs.
 
 use hundi_transport_ble::{AdapterError, Config, Event, start};
 use hundi_transports::ble::advertisement::WRITE;
@@ -15,7 +16,7 @@ fn on() -> Option<Event> {
     Some(Event::On { adapter: "hci0".to_owned(), psm: None })
 }
 
-/// Waits until the driver advertises and listens.
+/// Waits until the driver has registered its service and is advertising and scanning.
 async fn until_at_work(bluez: &Bluez) {
     until("everything is registered", || {
         let asked = bluez.asked.lock().unwrap();
@@ -56,7 +57,7 @@ fn whatever_goes_and_comes_back_is_named_and_used_again() {
             assert!(matches!(gone, Some(Event::Off(AdapterError::NoAdapter { .. }))), "{gone:?}");
             bluez.plug_in();
             assert_eq!(next(&mut events).await, on());
-            // Killed, and soon there again: nothing tells, but everything registered is gone.
+            // Restart the daemon quickly. No signal is sent, but all registrations are lost.
             bluez.kill().await;
             let bluez = Bluez::start_with_adapter().await;
             let restarted = next(&mut events).await;
@@ -67,7 +68,7 @@ fn whatever_goes_and_comes_back_is_named_and_used_again() {
             };
             assert_eq!(next(&mut events).await, on());
             until_at_work(&bluez).await;
-            // Killed for longer.
+            // Keep the daemon down until the driver notices.
             bluez.kill().await;
             let dead = next(&mut events).await;
             assert_eq!(dead, Some(Event::Off(AdapterError::NoDaemon)));
@@ -81,8 +82,8 @@ fn whatever_goes_and_comes_back_is_named_and_used_again() {
     );
 }
 
-/// BlueZ may have been silent only, and then still holds the connection: it would tell of that
-/// device what it is connected with, and never again what it advertises.
+/// If BlueZ was only unresponsive, it still holds the connection, and would report the device's
+/// cached services instead of its advertisements.
 #[test]
 #[ignore = "quick: needs dbus"]
 fn who_was_connected_when_the_adapter_was_lost_is_forgotten_when_it_is_back() {
@@ -95,7 +96,7 @@ fn who_was_connected_when_the_adapter_was_lost_is_forgotten_when_it_is_back() {
         assert_eq!(next(&mut events).await, on());
         until_at_work(&bluez).await;
         bluez.appear_with_services(1);
-        // An acknowledgement of nothing: a link that waits for its beginning.
+        // An empty acknowledgement opens a link that then waits for its hello.
         bluez.characteristic(WRITE).await.write(1, vec![0x00, 0x20, 0, 0, 32]).await;
         bluez.set_powered(false);
         assert!(matches!(next(&mut events).await, Some(Event::Off(_))));
@@ -104,7 +105,7 @@ fn who_was_connected_when_the_adapter_was_lost_is_forgotten_when_it_is_back() {
         assert_eq!(next(&mut events).await, on());
         until("it is let go of", || {
             let asked = bluez.asked.lock().unwrap();
-            // A scan forgets it, too, once it is not connected.
+            // A scan also removes the device once it is disconnected.
             asked.disconnects == 1 && asked.removed >= 1
         })
         .await;
