@@ -66,27 +66,27 @@ mod tests {
     use crate::id::BankNumber;
 
     #[test]
-    fn a_signature_is_good_for_one_question_at_one_address_for_minutes() {
+    fn request_signature_binds_fields_and_expires() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
-        let asking = DeviceRequest {
+        let request = DeviceRequest {
             network: NetworkId([2; 32]),
             author,
             origin: "https://a",
             what: "x",
             at: 1_000,
         };
-        let signature = asking.sign(&key);
-        assert!(asking.verify(&signature).is_ok());
+        let signature = request.sign(&key);
+        assert!(request.verify(&signature).is_ok());
         let others = [
-            DeviceRequest { network: NetworkId([3; 32]), ..asking },
-            DeviceRequest { origin: "https://ax", what: "", ..asking },
-            DeviceRequest { what: "y", ..asking },
-            DeviceRequest { at: 1_001, ..asking },
+            DeviceRequest { network: NetworkId([3; 32]), ..request },
+            DeviceRequest { origin: "https://ax", what: "", ..request },
+            DeviceRequest { what: "y", ..request },
+            DeviceRequest { at: 1_001, ..request },
         ];
         assert!(others.iter().all(|other| other.verify(&signature).is_err()));
         assert_eq!(
-            [699, 700, 1_300, 1_301].map(|now| asking.is_fresh(now)),
+            [699, 700, 1_300, 1_301].map(|now| request.is_fresh(now)),
             [false, true, true, false]
         );
     }

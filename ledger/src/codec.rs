@@ -66,14 +66,14 @@ impl Write for ComparingWriter<'_> {
 }
 
 /// Initial buffer capacity, enough for most values. An entry header takes 122 bytes.
-const USUAL_BYTES: usize = 128;
+const INITIAL_CAPACITY_BYTES: usize = 128;
 
 /// Returns the canonical encoding of `value`.
 ///
 /// # Panics
 /// Panics if the type's `serialize` fails, which never happens for the records of this crate.
 pub fn encode<T: BorshSerialize>(value: &T) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
     // Writing to a `Vec` cannot fail, and our `serialize` implementations add no errors.
     let written = value.serialize(&mut bytes);
     assert!(written.is_ok(), "encoding into memory failed");
@@ -175,7 +175,7 @@ impl<const MAX: usize> Text<MAX> {
         if text.len() > MAX {
             return Err(TooMany { given: text.len(), max: MAX }.into());
         }
-        if text.chars().any(deceives) {
+        if text.chars().any(is_forbidden_char) {
             return Err(TextError::Control);
         }
         Ok(Self(text))
@@ -184,7 +184,7 @@ impl<const MAX: usize> Text<MAX> {
 
 /// Returns whether `c` can rearrange the surrounding text: a control character, a line or paragraph
 /// separator, or a bidirectional formatting mark.
-fn deceives(c: char) -> bool {
+fn is_forbidden_char(c: char) -> bool {
     c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
@@ -219,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_and_texts_are_bounded_and_strict() {
+    fn invalid_lists_and_texts_are_rejected() {
         type Short = List<u8, 2>;
         assert_eq!(encode(&Short::new(alloc::vec![7, 8]).unwrap()), [2, 0, 7, 8]);
         assert_eq!(decode::<Short>(&[3, 0, 1, 2, 3], 99), Err(DecodeError::NotCanonical));

@@ -21,11 +21,11 @@ const RESERVED_MAX: u32 = 1 << 21;
 /// # Errors
 /// Returns an error if the writer fails or the length exceeds `u32::MAX`.
 pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
-    found: &DeterministicMap<K, V>,
+    map: &DeterministicMap<K, V>,
     writer: &mut W,
 ) -> IoResult<()> {
-    u32::try_from(found.len()).map_err(|_| ErrorKind::InvalidData)?.serialize(writer)?;
-    found.iter().try_for_each(|member| member.serialize(writer))
+    u32::try_from(map.len()).map_err(|_| ErrorKind::InvalidData)?.serialize(writer)?;
+    map.iter().try_for_each(|member| member.serialize(writer))
 }
 
 /// Deserialises a map written by [`serialize`].
@@ -35,15 +35,15 @@ pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
 pub fn deserialize<K: BorshDeserialize + Hash + Eq, V: BorshDeserialize, R: Read>(
     reader: &mut R,
 ) -> IoResult<DeterministicMap<K, V>> {
-    let (mut found, count) = (DeterministicMap::default(), u32::deserialize_reader(reader)?);
-    found.reserve(count.min(RESERVED_MAX) as usize);
+    let (mut map, count) = (DeterministicMap::default(), u32::deserialize_reader(reader)?);
+    map.reserve(count.min(RESERVED_MAX) as usize);
     for _ in 0..count {
         let (key, value) = BorshDeserialize::deserialize_reader(reader)?;
-        if found.insert(key, value).is_some() {
+        if map.insert(key, value).is_some() {
             return Err(Error::new(ErrorKind::InvalidData, "duplicate map key"));
         }
     }
-    Ok(found)
+    Ok(map)
 }
 
 #[doc(hidden)]
@@ -56,14 +56,14 @@ mod tests {
     use alloc::vec::Vec;
 
     #[test]
-    fn it_is_written_as_any_map_and_a_key_is_there_once() {
-        let found: DeterministicMap<u16, u8> = [(7, 1), (3, 2), (5, 3)].into_iter().collect();
+    fn map_round_trips_and_rejects_duplicate_keys() {
+        let map: DeterministicMap<u16, u8> = [(7, 1), (3, 2), (5, 3)].into_iter().collect();
         let mut bytes = Vec::new();
-        serialize(&found, &mut bytes).unwrap();
+        serialize(&map, &mut bytes).unwrap();
         let read: DeterministicMap<u16, u8> = deserialize(&mut &bytes[..]).unwrap();
-        assert!(read.iter().eq(&found), "in the same order");
+        assert!(read.iter().eq(&map), "in the same order");
         // A serialised `BTreeMap` also deserialises.
-        let sorted: BTreeMap<u16, u8> = found.into_iter().collect();
+        let sorted: BTreeMap<u16, u8> = map.into_iter().collect();
         let mut old = borsh::to_vec(&sorted).unwrap();
         assert_eq!(deserialize::<u16, u8, _>(&mut &old[..]).unwrap(), read);
         // Overwrite the second key with the first to create a duplicate.

@@ -158,14 +158,14 @@ mod tests {
     use alloc::string::ToString;
 
     #[test]
-    fn author_prints_and_parses() {
+    fn author_id_round_trips_through_text() {
         let author = AuthorId { bank: BankNumber(7), key: PublicKey([0xab; 32]) };
         assert_eq!(author.to_string().parse::<AuthorId>().unwrap(), author);
         assert!("7-ABAB".parse::<AuthorId>().is_err());
     }
 
     #[test]
-    fn domains_and_networks_separate() {
+    fn hash_differs_by_context_and_network() {
         let (a, b) = (NetworkId([1; 32]), NetworkId([2; 32]));
         assert_ne!(hash_in("x", &a, &[b"m"]), hash_in("y", &a, &[b"m"]));
         assert_ne!(hash_in("x", &a, &[b"m"]), hash_in("x", &b, &[b"m"]));

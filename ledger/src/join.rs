@@ -67,7 +67,7 @@ mod tests {
     use crate::id::BankNumber;
 
     #[test]
-    fn what_was_signed_holds_for_this_device_bank_and_address_alone() {
+    fn enrolment_signature_and_code_bind_every_field() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
         let newcomer = JoiningDevice {

@@ -148,7 +148,7 @@ mod tests {
     use crate::id::{BankNumber, NetworkId, PublicKey};
 
     #[test]
-    fn drafts_follow_and_never_contradict() {
+    fn drafted_entries_chain_without_contradiction() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([1; 32]) };
         let network = NetworkId([0; 32]);
         let mut log = Log::new(author, Class::Money);

@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arithmetic_never_wraps() {
+    fn amount_arithmetic_never_wraps() {
         assert_eq!(Amount::new(1 << 48), Err(AmountError));
         let one = Amount::new(1).unwrap();
         assert_eq!(Amount::MAX.add(one), Err(AmountError));
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn currency_is_three_letters() {
+    fn currency_requires_three_uppercase_letters() {
         assert_eq!(Currency::new("INR").unwrap().code(), "INR");
         for bad in ["", "IN", "inr", "INRR", "I₹"] {
             assert_eq!(Currency::new(bad), Err(CurrencyError));

@@ -157,8 +157,8 @@ impl<T> Verified<T> {
     ///
     /// The store holds only verified items, and anyone who can modify it can also modify the
     /// program. Never use this for bytes from another source.
-    pub(crate) fn stored(thing: T) -> Self {
-        Self(thing)
+    pub(crate) fn stored(value: T) -> Self {
+        Self(value)
     }
 
     /// Unwraps the verified value.

@@ -278,7 +278,7 @@ impl Replica {
     /// Returns the time in the newest bulletin of `bank`, in Unix seconds. Returns 0 if there is no
     /// bulletin, or a later certificate has revoked it.
     pub fn bank_time(&self, bank: BankNumber) -> u32 {
-        let bulletin = self.bulletins.get(&bank).filter(|held| honoured(&self.trust, held));
+        let bulletin = self.bulletins.get(&bank).filter(|held| is_honoured(&self.trust, held));
         bulletin.map_or(0, |bulletin| bulletin.time)
     }
 
@@ -328,7 +328,7 @@ impl Replica {
                 let changes = self.make_room_outside(author, shelf);
                 let known = self.author_or_new(author, shelf);
                 let outcome = known.map(|(known, _)| known.insert_grant(record));
-                let mut applied = self.finish(author, item, outcome, shelf);
+                let mut applied = self.finish_insert(author, item, outcome, shelf);
                 applied.changes.splice(0..0, changes);
                 applied
             }
@@ -336,17 +336,17 @@ impl Replica {
                 let (author, item) = (record.author, Item::Checkpoint((*record).clone()));
                 let known = self.certified_mut(&author, shelf);
                 let outcome = known.map(|known| known.insert_checkpoint(record));
-                self.finish(author, item, outcome, shelf)
+                self.finish_insert(author, item, outcome, shelf)
             }
             VerifiedItem::Freeze(record) => {
                 let (author, item) = (record.author, Item::Freeze((*record).clone()));
                 // Ignore a revoked freeze, which could otherwise displace the bank's genuine one.
-                if self.is_certified(&author) && !honoured(&self.trust, &record) {
+                if self.is_certified(&author) && !is_honoured(&self.trust, &record) {
                     return Applied::only(Status::Known);
                 }
                 let known = self.certified_mut(&author, shelf);
                 let outcome = known.map(|known| known.insert_freeze(record));
-                self.finish(author, item, outcome, shelf)
+                self.finish_insert(author, item, outcome, shelf)
             }
             VerifiedItem::Proof(proof) => self.apply_proof(proof, shelf),
             VerifiedItem::Entry(entry) => self.apply_entry(entry, shelf),
@@ -388,7 +388,7 @@ impl Replica {
         if displaced || bounds {
             changes.extend(self.refresh_bank(bank, displaced, (&trust, bank_time), shelf));
         }
-        self.settle_bank(bank);
+        self.reindex_bank(bank);
         Applied { status: Status::Stored, changes, proven: None, fault }
     }
 
@@ -409,7 +409,7 @@ impl Replica {
         self.bulletins.insert(bank, record);
         let mut changes = put(&item);
         changes.extend(self.lapse_bank(bank, shelf));
-        self.settle_bank(bank);
+        self.reindex_bank(bank);
         Applied { status: Status::Stored, changes, proven: None, fault }
     }
 
@@ -453,12 +453,12 @@ impl Replica {
         let Some((known, trust)) = self.author_mut(&author, shelf) else {
             return Applied::only(Status::MissingGrant);
         };
-        let status = known.place(trust, bank_time, claim);
+        let status = known.insert_entry(trust, bank_time, claim);
         if status.is_new() {
-            let gone = known.trim(trust);
+            let gone = known.evict_excess(trust);
             changes.extend(put(&Item::Entry(entry.into_inner())));
             changes.extend(gone.map(|id| Change::Delete { key: Key::entry(author, id) }));
-            self.settle(author);
+            self.reindex_author(author);
         }
         Applied { status, changes, proven, fault: None }
     }
@@ -495,7 +495,7 @@ impl Replica {
 
     /// Builds the result of inserting an author's record, and refreshes the author if it changed.
     /// `outcome` is `None` if the author has no effective grant.
-    fn finish(
+    fn finish_insert(
         &mut self,
         author: AuthorId,
         item: Item,
@@ -526,7 +526,7 @@ fn bank_range(bank: BankNumber) -> core::ops::RangeInclusive<AuthorId> {
 }
 
 /// Returns whether no later certificate has revoked a bank record. Wraps [`Trust::honours`].
-pub(crate) fn honoured<T: BankRecord + Record>(
+pub(crate) fn is_honoured<T: BankRecord + Record>(
     trust: &Trust,
     record: &Verified<Signed<T>>,
 ) -> bool {

@@ -107,7 +107,7 @@ impl PaymentRequest {
     /// Encodes the request as `HUNDI:` text for a QR code or link.
     pub fn to_uri(&self) -> String {
         let mut bytes = codec::encode(self);
-        let check = check(&bytes);
+        let check = request_checksum(&bytes);
         bytes.extend_from_slice(&check);
         let mut uri = String::from(SCHEME);
         BASE32_NOPAD.encode_append(&bytes, &mut uri);
@@ -124,7 +124,7 @@ impl PaymentRequest {
         let bytes = BASE32_NOPAD.decode(code.as_bytes()).map_err(|_| ParseRequestError::Damaged)?;
         let split = bytes.len().checked_sub(CHECK_BYTES).ok_or(ParseRequestError::Damaged)?;
         let (record, given) = bytes.split_at(split);
-        if check(record) != given {
+        if request_checksum(record) != given {
             return Err(ParseRequestError::Damaged);
         }
         crate::record::check_version(record).map_err(ParseRequestError::Decode)?;
@@ -132,7 +132,7 @@ impl PaymentRequest {
     }
 }
 
-fn check(bytes: &[u8]) -> [u8; CHECK_BYTES] {
+fn request_checksum(bytes: &[u8]) -> [u8; CHECK_BYTES] {
     let hash = blake3::derive_key("hundi v1 payment request", bytes);
     core::array::from_fn(|at| hash[at])
 }
@@ -147,7 +147,7 @@ mod tests {
     use alloc::vec;
 
     #[test]
-    fn prints_parses_and_notices_damage() {
+    fn request_uri_round_trips_and_detects_corruption() {
         let request = PaymentRequest {
             version: REQUEST_VERSION,
             network: NetworkId([1; 32]),

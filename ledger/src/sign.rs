@@ -106,14 +106,14 @@ pub struct Verifier {
     /// Signatures verified in the last batch, each removed when it is looked up.
     ahead: DeterministicMap<Hash, (PublicKey, Signature)>,
     /// Every signature verified so far. Only set by [`Verifier::remembering`].
-    held: Option<BTreeSet<(Hash, PublicKey, Signature)>>,
+    verified: Option<BTreeSet<(Hash, PublicKey, Signature)>>,
 }
 
 impl Verifier {
     /// Creates a verifier that caches every valid signature, without a size limit. It is meant for
     /// simulations in which many nodes in one process verify the same records.
     pub fn remembering() -> Self {
-        Self { held: Some(BTreeSet::new()), ..Self::default() }
+        Self { verified: Some(BTreeSet::new()), ..Self::default() }
     }
 
     /// Batch-verifies signatures so that later calls to [`Verifier::verify`] can skip them, and
@@ -147,7 +147,7 @@ impl Verifier {
         signature: &Signature,
     ) -> Result<(), SignatureError> {
         if self.ahead.swap_remove(id) == Some((*key, *signature))
-            || self.remembers(key, id, signature)
+            || self.is_cached(key, id, signature)
         {
             return Ok(());
         }
@@ -157,7 +157,7 @@ impl Verifier {
         };
         self.last = Some((*key, point));
         point.verify(&signature.0.into(), &id.0).map_err(|_| SignatureError)?;
-        self.remember(&[(*key, *id, *signature)]);
+        self.cache_verified(&[(*key, *id, *signature)]);
         Ok(())
     }
 
@@ -171,21 +171,21 @@ impl Verifier {
         items: &[(PublicKey, Hash, Signature)],
         seed: [u8; 32],
     ) -> Result<(), SignatureError> {
-        let new = |(key, id, signature): &&_| !self.remembers(key, id, signature);
+        let new = |(key, id, signature): &&_| !self.is_cached(key, id, signature);
         let due: Vec<_> = items.iter().filter(new).copied().collect();
         if !due.is_empty() {
             verify_batch(&due, seed)?;
         }
-        self.remember(&due);
+        self.cache_verified(&due);
         Ok(())
     }
 
-    fn remembers(&self, key: &PublicKey, id: &Hash, signature: &Signature) -> bool {
-        self.held.as_ref().is_some_and(|held| held.contains(&(*id, *key, *signature)))
+    fn is_cached(&self, key: &PublicKey, id: &Hash, signature: &Signature) -> bool {
+        self.verified.as_ref().is_some_and(|held| held.contains(&(*id, *key, *signature)))
     }
 
-    fn remember(&mut self, items: &[(PublicKey, Hash, Signature)]) {
-        if let Some(held) = &mut self.held {
+    fn cache_verified(&mut self, items: &[(PublicKey, Hash, Signature)]) {
+        if let Some(held) = &mut self.verified {
             held.extend(items.iter().map(|(key, id, signature)| (*id, *key, *signature)));
         }
     }

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shared_sort_agrees_with_the_standard_one() {
+    fn indirect_sort_matches_standard_sort() {
         for len in 0..100_u8 {
             let keys = (0..len).map(|at| blake3::hash(&[len, at]).as_bytes()[0] % 16);
             let mut items: Vec<_> = keys.enumerate().collect();

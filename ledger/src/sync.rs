@@ -40,13 +40,13 @@ use crate::replica::{Key, Replica, Shelf};
 use alerts::PendingAlerts;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use guard::Guard;
+use guard::EntryLimiter;
 use have::{QueuedItem, SentVector};
 use keys::Keys;
 use message::{FLAG_ALERTS, Message, OPEN_FORCE, PER_MESSAGE_MAX, SaltedDigests, Stream, Turn};
 pub use message::{MESSAGE_BYTES_MAX, TAG_ITEM};
 use offer::Offers;
-use streams::{FIRST_CORE, FIRST_HEAD, Receiver, Sender};
+use streams::{INITIAL_CORE_SYMBOLS, INITIAL_HEAD_SYMBOLS, Receiver, Sender};
 use terms::HeadMode;
 pub use terms::{Filter, PeerTraits, Terms, VillageHint};
 use thiserror::Error;
@@ -58,13 +58,13 @@ pub const TURNS_MAX: u32 = 1024;
 pub const ITEMS_PER_TURN_MAX: usize = 1024;
 /// Approximate item bytes sent in the first turn. The window doubles each turn, so that a brief
 /// connection serves both sides and a long one needs few turns.
-const WINDOW_FIRST: usize = 16 * 1024;
+const INITIAL_WINDOW_BYTES: usize = 16 * 1024;
 /// Approximate maximum of item bytes sent in one turn.
-const WINDOW_MAX: usize = 256 * 1024;
+const WINDOW_BYTES_MAX: usize = 256 * 1024;
 /// Maximum number of have-vectors in one turn.
 const VECTORS_PER_TURN_MAX: usize = 1024;
 /// Maximum number of differing authors queued in each direction.
-const AUTHORS_KEPT_MAX: usize = 2048;
+const QUEUED_AUTHORS_MAX: usize = 2048;
 /// Send backlog, in authors, at which a session reports itself busy to pause new symbol streams.
 const BUSY_AUTHORS: usize = 512;
 /// Maximum number of non-item messages in one turn.
@@ -186,7 +186,7 @@ enum Work {
     Wanted(Want, SentVector),
 }
 
-type Chosen = (Vec<AuthorId>, Vec<(Key, Hash)>);
+type OfferSelection = (Vec<AuthorId>, Vec<(Key, Hash)>);
 
 /// One side of a sync session, as a sans-IO state machine.
 ///
@@ -203,20 +203,20 @@ pub struct Session {
     stage: Stage,
     turns: u32,
     messages: u32,
-    symbols_heard: usize,
+    symbols_received: usize,
     looks: u64,
     finished: bool,
     /// The range of authors that the peer reconciles.
     peer_scope: Range,
-    scope_told: bool,
+    scope_sent: bool,
     /// Whether the peer has sent coded symbols for the core.
-    core_heard: bool,
+    core_symbols_received: bool,
     peer_busy: bool,
     /// Whether any item has been sent or received.
-    gained: bool,
+    made_progress: bool,
     window: usize,
     others_items_left: usize,
-    guard: Guard,
+    guard: EntryLimiter,
     sender: Sender,
     receiver: Receiver,
     sketched: bool,
@@ -227,17 +227,17 @@ pub struct Session {
     ranges: BTreeSet<Range>,
     /// Have-vectors to send: the range in which the peer can find the author, its tag, and its id
     /// if known locally.
-    asks: VecDeque<(Range, u64, Option<AuthorId>)>,
+    pending_vectors: VecDeque<(Range, u64, Option<AuthorId>)>,
     /// Have-vectors sent in the last turn, in order. The peer's requests refer to them by index.
-    told: Vec<Option<SentVector>>,
+    sent_vectors: Vec<Option<SentVector>>,
     /// Number of have-vectors received in this turn.
-    heard: u16,
+    vectors_received: u16,
     wants: Vec<Want>,
     work: VecDeque<Work>,
     /// Peer inventories whose entries are compared only after the peer's newer checkpoint arrives.
-    later: BTreeMap<AuthorId, AuthorInventory>,
+    awaiting_checkpoint: BTreeMap<AuthorId, AuthorInventory>,
     /// Authors in `awaiting_checkpoint` whose checkpoint arrived in this turn.
-    arrived: BTreeSet<AuthorId>,
+    checkpoints_received: BTreeSet<AuthorId>,
     /// The send queue, in priority order.
     due: BTreeSet<QueuedItem>,
     evidence_sent: BTreeSet<Key>,
@@ -248,7 +248,7 @@ pub struct Session {
     cache_ask: Vec<u64>,
     offers: Option<Offers>,
     /// The authors and cached items to offer, if the caller has set them with `offer_only`.
-    chosen: Option<Chosen>,
+    chosen: Option<OfferSelection>,
     alerts: PendingAlerts,
     /// Whether the peers' heads (bank records, freezes and proofs) were found to differ.
     has_head_differed: bool,
@@ -295,28 +295,28 @@ impl Session {
             stage: if initiator { Stage::Running } else { Stage::Waiting },
             turns: 0,
             messages: 0,
-            symbols_heard: 0,
+            symbols_received: 0,
             looks: 0,
             finished: false,
             peer_scope: Range::ALL,
-            scope_told: false,
-            core_heard: false,
+            scope_sent: false,
+            core_symbols_received: false,
             peer_busy: false,
-            gained: false,
-            window: WINDOW_FIRST,
-            guard: Guard::default(),
+            made_progress: false,
+            window: INITIAL_WINDOW_BYTES,
+            guard: EntryLimiter::default(),
             sender: Sender::default(),
             receiver: Receiver::default(),
             sketched: false,
             ranges_from: Some(0),
             ranges: BTreeSet::new(),
-            asks: VecDeque::new(),
-            told: Vec::new(),
-            heard: 0,
+            pending_vectors: VecDeque::new(),
+            sent_vectors: Vec::new(),
+            vectors_received: 0,
             wants: Vec::new(),
             work: VecDeque::new(),
-            later: BTreeMap::new(),
-            arrived: BTreeSet::new(),
+            awaiting_checkpoint: BTreeMap::new(),
+            checkpoints_received: BTreeSet::new(),
             due: BTreeSet::new(),
             evidence_sent: BTreeSet::new(),
             suspects: BTreeSet::new(),
@@ -351,8 +351,8 @@ impl Session {
         let announces = self.is_scoped || announces || members_only || filter.is_some();
         let flags = if announces { self.flags() } else { 0 };
         let values = SaltedDigests {
-            core: self.value(replica, self.initiator),
-            head: self.head_value(replica, flags),
+            core: self.core_digest(replica, self.initiator),
+            head: self.head_digest(replica, flags),
         };
         let flags = if self.config.force { flags | OPEN_FORCE } else { flags };
         if flags == 0 && !self.config.differs && !self.is_scoped {
@@ -362,7 +362,7 @@ impl Session {
         if self.config.differs {
             self.begin_core(self.scope(replica));
         }
-        self.speak(replica, shelf, &mut outs);
+        self.send_turn(replica, shelf, &mut outs);
         outs
     }
 
@@ -374,12 +374,13 @@ impl Session {
 
     fn begin_core(&mut self, range: Range) {
         // A 64-bit range holds one author, so a single symbol reveals any difference.
-        self.sender.begin(Stream::Core(range), if range.bits() == 64 { 1 } else { FIRST_CORE });
+        self.sender
+            .begin(Stream::Core(range), if range.bits() == 64 { 1 } else { INITIAL_CORE_SYMBOLS });
     }
 
     /// Returns the head digest for an opening message with these flags.
-    fn head_value(&self, replica: &Replica, flags: u8) -> [u8; 2] {
-        short(&match flags & FLAG_ALERTS {
+    fn head_digest(&self, replica: &Replica, flags: u8) -> [u8; 2] {
+        truncate_digest(&match flags & FLAG_ALERTS {
             0 => replica.head_fingerprint(&self.keys.initiator),
             _ => replica.alerts_fingerprint(&self.keys.initiator),
         })
@@ -396,12 +397,12 @@ impl Session {
     /// Returns the salted digest of the local core, under the initiator's or the responder's key.
     /// If scopes differ, it covers only their intersection. With alert sync, it also covers the
     /// banks and the live alerts.
-    fn value<const N: usize>(&self, replica: &Replica, initiator: bool) -> [u8; N] {
+    fn core_digest<const N: usize>(&self, replica: &Replica, initiator: bool) -> [u8; N] {
         let key = if initiator { &self.keys.initiator } else { &self.keys.responder };
         if self.is_comparable(replica) {
-            return short(&replica.fingerprint(key));
+            return truncate_digest(&replica.fingerprint(key));
         }
-        let common = self.whole(replica).into_iter().flat_map(|it| self.shown_in(replica, it));
+        let common = self.whole(replica).into_iter().flat_map(|it| self.visible_in(replica, it));
         let tags = common.map(|(.., element)| self.keys.wide_tag(element));
         let mut hasher = blake3::Hasher::new_keyed(key);
         hasher.update(&tags.fold(0, u64::wrapping_add).to_le_bytes());
@@ -413,8 +414,8 @@ impl Session {
     }
 
     /// Returns whether the peer's salted digest matches the local core.
-    fn agrees<const N: usize>(&self, replica: &Replica, theirs: [u8; N]) -> bool {
-        theirs == self.value(replica, !self.initiator)
+    fn digest_matches<const N: usize>(&self, replica: &Replica, theirs: [u8; N]) -> bool {
+        theirs == self.core_digest(replica, !self.initiator)
     }
 
     /// Processes one message from the peer, and returns the actions to perform.
@@ -430,7 +431,7 @@ impl Session {
     ) -> Result<Vec<Out>, SyncError> {
         let handled = Message::decode(bytes)
             .map_err(SyncError::from)
-            .and_then(|message| self.hear(message, replica, shelf));
+            .and_then(|message| self.handle_message(message, replica, shelf));
         if handled.is_err() {
             self.stage = Stage::Done;
         }
@@ -453,35 +454,35 @@ impl Session {
         }
         let is_whole = self.is_comparable(replica)
             || self.terms.members_only && self.whole(replica) == Some(Range::ALL);
-        if is_whole && !force && !self.config.force && self.agrees(replica, values.core) {
+        if is_whole && !force && !self.config.force && self.digest_matches(replica, values.core) {
             self.stage = Stage::Done;
-            let equal = Message::Equal(self.value(replica, self.initiator));
+            let equal = Message::Equal(self.core_digest(replica, self.initiator));
             outs.extend([Out::Send(equal.encode()), Out::Done { in_sync: true }]);
             return outs;
         }
         self.stage = Stage::Running;
-        let differs = values.head != self.head_value(replica, self.peer_flags);
+        let differs = values.head != self.head_digest(replica, self.peer_flags);
         self.has_head_differed = differs;
         match mode {
             HeadMode::Alerts if differs || force => {
-                self.sender.begin(Stream::Head, FIRST_HEAD);
+                self.sender.begin(Stream::Head, INITIAL_HEAD_SYMBOLS);
                 self.alerts.compare(Range::ALL);
             }
             HeadMode::Live if differs && self.terms.has_sent_alerts => {
                 self.banks.extend(all_banks(replica));
             }
-            _ if differs => self.sender.begin(Stream::Head, FIRST_HEAD),
+            _ if differs => self.sender.begin(Stream::Head, INITIAL_HEAD_SYMBOLS),
             _ => {}
         }
-        if let Some(whole) = self.whole(replica).filter(|_| !self.core_heard) {
+        if let Some(whole) = self.whole(replica).filter(|_| !self.core_symbols_received) {
             self.begin_core(whole);
         }
         self.end_of_turn(replica, shelf);
-        self.speak(replica, shelf, &mut outs);
+        self.send_turn(replica, shelf, &mut outs);
         outs
     }
 
-    fn take_turn(
+    fn handle_turn(
         &mut self,
         turn: Turn,
         replica: &Replica,
@@ -491,7 +492,7 @@ impl Session {
         if self.turns > TURNS_MAX {
             return Err(SyncError::TooManyTurns);
         }
-        self.look(0)?;
+        self.charge_work(0)?;
         if let Stage::Opened { force, values } = self.stage {
             return Ok(self.answer_opening(force, values, replica, shelf));
         }
@@ -502,15 +503,16 @@ impl Session {
         self.peer_busy = turn == Turn::Busy;
         self.end_of_turn(replica, shelf);
         let mut outs = Vec::new();
-        let over = theirs.is_some() && self.finished && self.is_silent();
+        let over = theirs.is_some() && self.finished && self.is_idle();
         if !over {
-            self.speak(replica, shelf, &mut outs);
+            self.send_turn(replica, shelf, &mut outs);
         }
         if let Some(theirs) = theirs.filter(|_| self.finished) {
             self.stage = Stage::Done;
-            self.offers_answered();
+            self.complete_offers();
             let is_partial = self.whole(replica) != Some(Range::ALL);
-            let in_sync = self.agrees(replica, theirs) && !(is_partial && self.has_missed_alerts());
+            let in_sync =
+                self.digest_matches(replica, theirs) && !(is_partial && self.has_missed_alerts());
             outs.push(Out::Done { in_sync });
         }
         Ok(outs)
@@ -518,19 +520,19 @@ impl Session {
 
     /// Resets the per-turn counters, and queues follow-up work from the peer's completed turn.
     fn end_of_turn(&mut self, replica: &Replica, shelf: &dyn Shelf) {
-        (self.messages, self.symbols_heard, self.heard) = (0, 0, 0);
+        (self.messages, self.symbols_received, self.vectors_received) = (0, 0, 0);
         self.ranges_from = Some(0);
-        self.told.clear();
-        for stream in self.receiver.give_up() {
+        self.sent_vectors.clear();
+        for stream in self.receiver.abandon_stalled() {
             self.fall_back(stream, replica);
         }
         // Resume the entry comparisons that were waiting for the peer's newer checkpoint.
-        for id in core::mem::take(&mut self.arrived) {
-            let Some(theirs) = self.later.remove(&id) else { continue };
+        for id in core::mem::take(&mut self.checkpoints_received) {
+            let Some(theirs) = self.awaiting_checkpoint.remove(&id) else { continue };
             let Some(author) = replica.peek(&id, shelf) else { continue };
             let ours = author.checkpoint().map(|held| (held.certificate, held.number));
-            if have::version(&theirs) > ours {
-                self.later.insert(id, theirs);
+            if have::checkpoint_version(&theirs) > ours {
+                self.awaiting_checkpoint.insert(id, theirs);
             } else {
                 self.add_work(Work::Entries(id, theirs), id);
             }
@@ -548,16 +550,16 @@ impl Session {
     /// Falls back to range sums or bank inventories for a symbol stream that did not decode.
     fn fall_back(&mut self, stream: Stream, replica: &Replica) {
         if let Stream::Core(range) = stream {
-            return self.compare_later(range);
+            return self.queue_range(range);
         }
         (self.has_head_differed, self.is_head_abandoned) = (true, true);
         self.banks.extend(all_banks(replica));
         if self.head_mode() == HeadMode::Live {
-            self.send_all_alerts(replica);
+            self.queue_all_alerts(replica);
         }
     }
 
-    fn compare_later(&mut self, range: Range) {
+    fn queue_range(&mut self, range: Range) {
         if self.ranges.len() < PER_MESSAGE_MAX {
             self.ranges.insert(range);
         }
@@ -565,7 +567,7 @@ impl Session {
 
     /// Queues a transfer, putting this device's own authors first. Drops it if the queue is full.
     fn add_work(&mut self, work: Work, author: AuthorId) {
-        if self.work.len() >= AUTHORS_KEPT_MAX {
+        if self.work.len() >= QUEUED_AUTHORS_MAX {
             self.has_deferred_authors = true;
             return;
         }
@@ -581,18 +583,18 @@ impl Session {
     }
 
     /// Returns whether the cache has been offered and nothing is left to send.
-    fn is_silent(&self) -> bool {
-        self.offers.is_some() && self.is_silent_but_cache()
+    fn is_idle(&self) -> bool {
+        self.offers.is_some() && self.is_idle_except_cache()
     }
 
-    fn is_silent_but_cache(&self) -> bool {
+    fn is_idle_except_cache(&self) -> bool {
         self.due.is_empty()
             && self.work.is_empty()
             && self.sender.is_done()
             && self.receiver.is_done()
             && self.ranges.is_empty()
             && self.alerts.is_empty()
-            && self.asks.is_empty()
+            && self.pending_vectors.is_empty()
             && self.wants.is_empty()
             && self.banks.is_empty()
             && self.head_ask.is_empty()
@@ -600,7 +602,7 @@ impl Session {
     }
 }
 
-fn short<const N: usize>(wide: &[u8; 8]) -> [u8; N] {
+fn truncate_digest<const N: usize>(wide: &[u8; 8]) -> [u8; N] {
     core::array::from_fn(|at| wide[at])
 }
 

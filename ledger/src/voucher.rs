@@ -179,7 +179,7 @@ pub struct Claim {
     pub signature: Signature,
 }
 
-fn claimed(network: &NetworkId, voucher: &Voucher, payee: &AuthorId) -> Hash {
+fn claim_hash(network: &NetworkId, voucher: &Voucher, payee: &AuthorId) -> Hash {
     hash_in(
         "hundi v1 voucher claim",
         network,
@@ -195,7 +195,7 @@ impl Claim {
         payee: AuthorId,
         key: &SecretKey,
     ) -> Self {
-        Self { signature: key.sign(&claimed(network, &voucher, &payee)), voucher, payee }
+        Self { signature: key.sign(&claim_hash(network, &voucher, &payee)), voucher, payee }
     }
 }
 
@@ -257,7 +257,7 @@ pub struct Shop {
     pub bank_time: u32,
 }
 
-fn signed_by_bank<T: BankRecord + Clone>(
+fn verify_bank_signature<T: BankRecord + Clone>(
     trust: &Trust,
     record: &Signed<T>,
 ) -> Result<(), VoucherCodeError> {
@@ -325,18 +325,19 @@ impl Code {
         let network = trust.network().id();
         let (voucher, has_key) = match self {
             Self::Answer(answer) if answer.bank != bank => return Err(VoucherCodeError::OtherBank),
-            Self::Answer(answer) => return signed_by_bank(trust, answer),
+            Self::Answer(answer) => return verify_bank_signature(trust, answer),
             Self::Paper(voucher, secret) => (voucher, key_of(secret).public() == voucher.key),
             Self::Bound(voucher) => (voucher, voucher.is_bound),
             Self::Claim(Claim { voucher, payee, signature }) => (
                 voucher,
-                sign::verify(&voucher.key, &claimed(&network, voucher, payee), signature).is_ok(),
+                sign::verify(&voucher.key, &claim_hash(&network, voucher, payee), signature)
+                    .is_ok(),
             ),
         };
         if voucher.bank != bank || !network.0.starts_with(&voucher.network) {
             return Err(VoucherCodeError::OtherBank);
         }
-        signed_by_bank(trust, voucher)?;
+        verify_bank_signature(trust, voucher)?;
         has_key.then_some(()).ok_or(VoucherCodeError::Forged)
     }
 
@@ -445,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn no_letter_of_a_code_can_be_changed_and_it_is_found_in_what_people_paste() {
+    fn voucher_code_survives_pasting_and_detects_tampering() {
         let trust = trust("a");
         let (network, paper) = (trust.network().id(), Code::Paper(voucher(&trust, None), SECRET));
         let claim = paper.clone().take(&trust, &shop(5)).unwrap();
@@ -488,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shop_hears_why_it_cannot_take_one() {
+    fn unacceptable_voucher_reports_specific_error() {
         let (trust, other) = (trust("a"), trust("b"));
         let read = |of: &Trust| {
             Code::read(&trust.network().id(), &Code::Paper(voucher(of, None), SECRET).text())
@@ -520,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bound_voucher_and_a_carried_claim_pay_one_shop() {
+    fn bound_voucher_pays_only_endorsed_shop() {
         let trust = trust("a");
         let (network, bound) = (trust.network().id(), voucher(&trust, Some(key(7).public())));
         let by =

@@ -75,11 +75,11 @@ fn main() -> anyhow::Result<()> {
 /// Builds the write for item `n` of `items`: a 256-byte value and a 32-byte key, with ten
 /// interleaved items per 34-byte subject.
 fn put(n: u64, items: u64) -> Write {
-    let subject = spread(n % (items / 10).max(1), 34);
-    Write::Put { subject, key: spread(n, 32), value: spread(n, 256) }
+    let subject = pseudo_random_bytes(n % (items / 10).max(1), 34);
+    Write::Put { subject, key: pseudo_random_bytes(n, 32), value: pseudo_random_bytes(n, 256) }
 }
 
-fn spread(n: u64, bytes: usize) -> Vec<u8> {
+fn pseudo_random_bytes(n: u64, bytes: usize) -> Vec<u8> {
     let mut number = n;
     let words = std::iter::repeat_with(|| {
         number = number.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(1);

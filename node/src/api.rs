@@ -68,15 +68,15 @@ struct ApiState {
     identity: Identity,
     bank: Option<Arc<BankLink>>,
     token: Option<blake3::Hash>,
-    door: page::PageAuth,
+    page_auth: page::PageAuth,
     codes: Arc<Mutex<codes::Reader>>,
 }
 
 impl ApiState {
     /// Creates a state without a bearer token, so no HTTP client can authenticate.
     fn new(Device { daemon, network, identity, bank }: Device) -> Self {
-        let door = page::PageAuth::new(SocketAddr::from(([127, 0, 0, 1], 0)), None);
-        Self { daemon, network, identity, bank, token: None, door, codes: Arc::default() }
+        let page_auth = page::PageAuth::new(SocketAddr::from(([127, 0, 0, 1], 0)), None);
+        Self { daemon, network, identity, bank, token: None, page_auth, codes: Arc::default() }
     }
 }
 
@@ -117,8 +117,8 @@ pub async fn serve_device(
     framed_by: Option<&str>,
 ) -> std::io::Result<()> {
     let token = Some(blake3::hash(token.as_bytes()));
-    let door = page::PageAuth::new(listener.local_addr()?, framed_by);
-    let shared = Arc::new(ApiState { token, door, ..ApiState::new(device) });
+    let page_auth = page::PageAuth::new(listener.local_addr()?, framed_by);
+    let shared = Arc::new(ApiState { token, page_auth, ..ApiState::new(device) });
     serve::serve(listener, router(shared), pending()).await
 }
 
@@ -142,7 +142,7 @@ fn router(shared: Arc<ApiState>) -> Router {
         .get("/v1/export", "Export mesh data as a file", mesh::export)
         .get("/v1/export/volumes", "Export mesh data as length-prefixed files", mesh::export_volumes)
         .post("/v1/import", "Import an exported file", mesh::import)
-        .tag("Authentication").post("/v1/page", "Create a single-use wallet login link", page::open)
+        .tag("Authentication").post("/v1/page", "Create a single-use wallet login link", page::create_login_link)
         .behind(|all| {
             all.fallback(|| async {
                 let detail = "no such resource: see docs/guides/laptops.md for the API";
@@ -157,12 +157,12 @@ fn router(shared: Arc<ApiState>) -> Router {
             .layer(middleware::from_fn_with_state(Arc::clone(&shared), authorise))
             .layer(middleware::from_fn(guard::challenge))
         });
-    let door = Routes::open().tag("Authentication").post(
+    let login = Routes::open().tag("Authentication").post(
         "/v1/page/session",
         "Exchange a login code for a session",
-        page::enter,
+        page::create_session,
     );
-    let all = guarded.merge(door).finish::<Problem>("hundi device API", ABOUT);
+    let all = guarded.merge(login).finish::<Problem>("hundi device API", ABOUT);
     // The page's static files need no authentication; all private data comes from the routes above.
     all.merge(page::files()).layer(middleware::from_fn(guard::read_whole)).with_state(shared)
 }
@@ -171,7 +171,9 @@ fn router(shared: Arc<ApiState>) -> Router {
 /// timing does not leak the token.
 async fn authorise(State(shared): App, request: Request, next: Next) -> Response {
     let token = guard::bearer(request.headers()).map(|token| blake3::hash(token.as_bytes()));
-    if token.is_some_and(|token| Some(token) == shared.token || shared.door.knows(&token)) {
+    if token
+        .is_some_and(|token| Some(token) == shared.token || shared.page_auth.has_session(&token))
+    {
         return next.run(request).await;
     }
     let detail =

@@ -121,7 +121,7 @@ impl BankLink {
 
     /// Whether the link to the bank closes when it is idle.
     pub fn saves_data(&self) -> bool {
-        !self.connectivity.state().holds()
+        !self.connectivity.state().keeps_link_open()
     }
 
     /// Returns whether the owner has chosen to stay connected, at the cost of mobile data and

@@ -15,14 +15,14 @@ use ureq::http::HeaderValue;
 use ureq::typestate::WithBody;
 
 /// Default request timeout. [`Client::patient`] removes it.
-const PATIENCE: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long to wait for a starting daemon to publish its address and accept connections.
-const STARTS_WITHIN: Duration = Duration::from_secs(3);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(3);
+const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Maximum response size, in bytes. Large enough for a full export of a node.
-const ANSWER_BYTES_MAX: u64 = 1 << 30;
+const RESPONSE_BYTES_MAX: u64 = 1 << 30;
 
 /// Error from a call to the local API.
 #[derive(Debug, Error)]
@@ -77,7 +77,7 @@ impl Client {
     pub fn find(home: &Home) -> Result<Self, ClientError> {
         let (file, token) = home.find_api()?;
         let base = format!("http://{}", file.address);
-        let (dir, agent) = (home.dir().to_owned(), agent(Some(PATIENCE)));
+        let (dir, agent) = (home.dir().to_owned(), agent(Some(REQUEST_TIMEOUT)));
         Ok(Self { dir, agent, base, token, header: None })
     }
 
@@ -91,17 +91,17 @@ impl Client {
     /// # Errors
     /// Fails if no daemon has published its address by then.
     pub fn find_started(home: &Home) -> Result<Self, ClientError> {
-        Self::find_within(home, STARTS_WITHIN)
+        Self::find_within(home, STARTUP_TIMEOUT)
     }
 
-    fn find_within(home: &Home, patience: Duration) -> Result<Self, ClientError> {
-        let until = Instant::now() + patience;
+    fn find_within(home: &Home, timeout: Duration) -> Result<Self, ClientError> {
+        let until = Instant::now() + timeout;
         let answers = || {
             let (file, _) = home.find_api().ok()?;
             TcpStream::connect(file.address).ok()
         };
         while answers().is_none() && Instant::now() < until {
-            thread::sleep(LOOK_EVERY);
+            thread::sleep(STARTUP_POLL_INTERVAL);
         }
         Self::find(home)
     }
@@ -162,7 +162,7 @@ impl Client {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        json(&self.finish(self.posting(path).send_json(body))?)
+        json(&self.finish(self.post_request(path).send_json(body))?)
     }
 
     /// Posts bytes.
@@ -170,10 +170,10 @@ impl Client {
     /// # Errors
     /// See [`ClientError`].
     pub fn write<T: DeserializeOwned>(&self, path: &str, body: &[u8]) -> Result<T, ClientError> {
-        json(&self.finish(self.posting(path).send(body))?)
+        json(&self.finish(self.post_request(path).send(body))?)
     }
 
-    fn posting(&self, path: &str) -> ureq::RequestBuilder<WithBody> {
+    fn post_request(&self, path: &str) -> ureq::RequestBuilder<WithBody> {
         let request = self.agent.post(format!("{}{path}", self.base));
         let request = request.header("authorization", format!("Bearer {}", self.token));
         match &self.header {
@@ -198,7 +198,7 @@ impl Client {
             let error = "another program is using that address".to_owned();
             return Err(ClientError::Unreachable { address: self.base.clone(), error });
         }
-        let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
+        let body = answer.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
         let body = body.map_err(unreachable)?;
         if status.is_success() {
             return Ok(body);
@@ -211,13 +211,13 @@ impl Client {
     }
 }
 
-fn agent(patience: Option<Duration>) -> ureq::Agent {
+fn agent(timeout: Option<Duration>) -> ureq::Agent {
     // Disable connection reuse: a daemon that responds before reading a whole request closes the
     // connection.
     let config = ureq::Agent::config_builder().http_status_as_error(false).max_idle_connections(0);
     // The daemon is local. Ignore proxies from the environment, which must not see the token.
     let config = config.proxy(None);
-    config.timeout_global(patience).build().into()
+    config.timeout_global(timeout).build().into()
 }
 
 fn json<T: DeserializeOwned>(body: &[u8]) -> Result<T, ClientError> {
@@ -231,21 +231,21 @@ mod tests {
     use std::net::TcpListener;
 
     #[test]
-    fn only_who_is_patient_waits_for_ever() {
+    fn patient_client_has_no_timeout() {
         let base = "http://127.0.0.1:9".to_owned();
         let client = Client {
             dir: PathBuf::new(),
-            agent: agent(Some(PATIENCE)),
+            agent: agent(Some(REQUEST_TIMEOUT)),
             base,
             token: String::new(),
             header: None,
         };
         let waits = |client: &Client| client.agent.config().timeouts().global;
-        assert_eq!((waits(&client), waits(&client.patient())), (Some(PATIENCE), None));
+        assert_eq!((waits(&client), waits(&client.patient())), (Some(REQUEST_TIMEOUT), None));
     }
 
     #[test]
-    fn a_daemon_that_is_starting_is_waited_for() {
+    fn client_waits_for_starting_daemon() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::create(&dir.path().join("device")).unwrap();
         assert!(Client::find_within(&home, Duration::ZERO).is_err());
@@ -255,13 +255,13 @@ mod tests {
             starting.announce_api(listener.local_addr().unwrap()).unwrap();
             listener.accept().unwrap();
         });
-        Client::find_within(&home, PATIENCE).unwrap();
+        Client::find_within(&home, REQUEST_TIMEOUT).unwrap();
         daemon.join().unwrap();
     }
 
     /// After a power cut, a web server or another device may have taken the daemon's port.
     #[test]
-    fn another_program_on_the_port_is_not_the_daemon() {
+    fn other_program_on_port_reports_unreachable() {
         for head in ["200 OK\r\ncontent-type: text/html", "401 Unauthorized"] {
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();
             let base = format!("http://{}", listener.local_addr().unwrap());
@@ -272,7 +272,7 @@ mod tests {
                 stream.write_all(answer.as_bytes()).unwrap();
                 read
             });
-            let agent = agent(Some(PATIENCE));
+            let agent = agent(Some(REQUEST_TIMEOUT));
             let (dir, token) = (PathBuf::new(), String::new());
             let client = Client { dir, agent, base, token, header: None };
             let said = client.get::<serde_json::Value>("/").unwrap_err();
@@ -284,7 +284,7 @@ mod tests {
     /// The mock server closes each connection, as a daemon does when it responds before reading the
     /// whole request.
     #[test]
-    fn a_connection_that_the_daemon_ends_is_not_used_again() {
+    fn closed_connection_is_not_reused() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let base = format!("http://{}", listener.local_addr().unwrap());
         let server = thread::spawn(move || {
@@ -301,7 +301,7 @@ mod tests {
         });
         let client = Client {
             dir: PathBuf::new(),
-            agent: agent(Some(PATIENCE)),
+            agent: agent(Some(REQUEST_TIMEOUT)),
             base,
             token: String::new(),
             header: None,

@@ -160,8 +160,8 @@ pub fn parse_grouped_from<A: Parser>(
     groups: &help::Groups,
     words: Vec<OsString>,
 ) -> Result<A, ExitCode> {
-    let command = help::grouped(as_meant(A::command()), groups);
-    let matches = command.try_get_matches_from(words.into_iter().map(typed));
+    let command = help::grouped(with_lenient_arguments(A::command()), groups);
+    let matches = command.try_get_matches_from(words.into_iter().map(normalise_argument));
     matches.and_then(|matches| A::from_arg_matches(&matches)).map_err(|error| {
         // A failure to print the error cannot be reported anywhere.
         drop(error.print());
@@ -179,19 +179,19 @@ pub fn parse_grouped_from<A: Parser>(
 
 /// Configures `command` to ignore empty environment variables and to expand `~` in paths that the
 /// shell left unexpanded.
-fn as_meant(command: Command) -> Command {
+fn with_lenient_arguments(command: Command) -> Command {
     let is_empty = |name: &OsStr| std::env::var_os(name).is_some_and(|value| value.is_empty());
     let command = command.mut_args(|arg| {
         let arg = if arg.get_env().is_some_and(is_empty) { arg.env(None::<&str>) } else { arg };
         if arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
-            return arg.value_parser(PathBufValueParser::new().map(from_home));
+            return arg.value_parser(PathBufValueParser::new().map(expand_tilde));
         }
         arg
     });
-    command.mut_subcommands(as_meant)
+    command.mut_subcommands(with_lenient_arguments)
 }
 
-fn from_home(path: PathBuf) -> PathBuf {
+fn expand_tilde(path: PathBuf) -> PathBuf {
     match (path.strip_prefix("~"), std::env::home_dir()) {
         (Ok(below), Some(home)) if !Path::new("~").exists() => home.join(below),
         _ => path,
@@ -200,7 +200,7 @@ fn from_home(path: PathBuf) -> PathBuf {
 
 /// Removes the invisible characters, typographic quotes and dashes that word processors and
 /// messaging apps add to a pasted argument.
-fn typed(argument: OsString) -> OsString {
+fn normalise_argument(argument: OsString) -> OsString {
     let Some(text) = argument.to_str().filter(|_| !Path::new(&argument).exists()) else {
         return argument;
     };
@@ -343,7 +343,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arguments_are_read_as_they_were_meant() {
+    fn pasted_arguments_are_normalised() {
         let id = "ab".repeat(32);
         let broken = format!("1-{}\n{}", &id[..40].to_uppercase(), &id[40..]);
         for (given, meant) in [
@@ -357,12 +357,12 @@ mod tests {
             ("deadbeef", "deadbeef"),
             ("", ""),
         ] {
-            assert_eq!(typed(given.into()), OsString::from(meant), "{given:?}");
+            assert_eq!(normalise_argument(given.into()), OsString::from(meant), "{given:?}");
         }
     }
 
     #[test]
-    fn reach_lists_and_addresses_are_checked() {
+    fn allowlist_and_loopback_parsers_validate_input() {
         assert_eq!(parse_reach("none"), Ok(Vec::new()));
         assert_eq!(parse_reach("127.0.0.1:1, 127.0.0.1:2").map(|list| list.len()), Ok(2));
         assert!(parse_reach("").is_err() && parse_reach("localhost").is_err());

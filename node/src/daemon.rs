@@ -51,7 +51,7 @@ pub(crate) use uplinks::{Remote, Uplinks};
 const REQUESTS_MAX: usize = 256;
 /// Extra transport links allowed beyond the engine's limit. The engine chooses which peer to evict
 /// for a new one, and closing a link takes up to a second.
-const LINKS_ENDING: usize = 64;
+const SPARE_LINKS: usize = 64;
 /// Capacity of the event queue read by the gateway. On overflow, the gateway is told to rescan all
 /// items.
 const EVENTS_MAX: usize = 16 * 1024;
@@ -199,7 +199,7 @@ impl Daemon {
         // After an index rebuild or damage, the engine re-verifies every item.
         let rebuilt = matches!(report.index, IndexState::Rebuilt { .. });
         let sound = !rebuilt && report.damage.is_empty();
-        let links = u32::try_from(config.engine.links + LINKS_ENDING).unwrap_or(u32::MAX);
+        let links = u32::try_from(config.engine.links + SPARE_LINKS).unwrap_or(u32::MAX);
         let engine = shelf::open_engine(config.engine, config.network, config.keys, &store, sound)?;
         let is_box = engine.is_box();
         let tag = &network_id.to_string()[..16];
@@ -210,7 +210,7 @@ impl Daemon {
         let (transport, events) = libp2p::start(transport).await?;
         let started =
             config.bluetooth.map(|wanted| bluetooth::start(tag.as_bytes(), wanted, radio));
-        let (bluetooth, air, tasks) = match started.transpose()? {
+        let (bluetooth, ble_events, tasks) = match started.transpose()? {
             Some((handle, events, tasks)) => (Some(handle), Some(events), Some(tasks)),
             None => (None, None, None),
         };
@@ -219,7 +219,7 @@ impl Daemon {
         let transports =
             Transports { libp2p: transport.clone(), bluetooth, sockets: sockets.clone() };
         let (requests, inbox) = mpsc::channel(REQUESTS_MAX);
-        let (heard, listener) = mpsc::channel(EVENTS_MAX);
+        let (event_sender, listener) = mpsc::channel(EVENTS_MAX);
         let missed = Arc::new(AtomicBool::new(false));
         let driver = Driver::new(
             engine,
@@ -227,12 +227,12 @@ impl Daemon {
             config.free_bytes_min,
             transports,
             tasks,
-            heard,
+            event_sender,
             Arc::clone(&missed),
         );
         let driver = driver.with_clock(clock.clone());
         let (uplinks, counters) = (driver.uplinks.clone(), Arc::clone(&driver.counters));
-        let task = tokio::spawn(driver.run(controls, events, air, pages, inbox));
+        let task = tokio::spawn(driver.run(controls, events, ble_events, pages, inbox));
         let village = Arc::default();
         let daemon = Self {
             requests,
@@ -350,11 +350,11 @@ impl Daemon {
         let (reply, answer) = oneshot::channel();
         let question =
             Box::new(move |engine: &Engine, shelf: &dyn Shelf| -> driver::DeferredReply {
-                let said = question(engine, shelf);
+                let result = question(engine, shelf);
                 // The caller may have gone away.
-                Box::new(move || drop(reply.send(said)))
+                Box::new(move || drop(reply.send(result)))
             });
-        self.requests.send(Request::Ask(question)).await.map_err(|_| Stopped)?;
+        self.requests.send(Request::Query(question)).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
@@ -365,7 +365,7 @@ impl Daemon {
     /// Fails if the daemon has stopped.
     pub async fn hear(&self, messages: Vec<Vec<u8>>) -> Result<(), Stopped> {
         let (reply, answer) = oneshot::channel();
-        self.requests.send(Request::Hear { messages, reply }).await.map_err(|_| Stopped)?;
+        self.requests.send(Request::Scanned { messages, reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
@@ -395,7 +395,7 @@ impl Daemon {
     /// Fails if the daemon has stopped.
     pub async fn strangers(&self) -> Result<Vec<SocketAddr>, Stopped> {
         let (reply, answer) = oneshot::channel();
-        self.requests.send(Request::Strangers { reply }).await.map_err(|_| Stopped)?;
+        self.requests.send(Request::ForeignPeers { reply }).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
     }
 
@@ -435,7 +435,7 @@ impl Daemon {
     ) -> Result<(), Stopped> {
         let shown =
             AdvertisedSession { invitation, request: request.request, expires: request.expires };
-        self.requests.send(Request::Show(shown)).await.map_err(|_| Stopped)
+        self.requests.send(Request::Advertise(shown)).await.map_err(|_| Stopped)
     }
 
     /// Searches for the payee over Bluetooth for up to [`SEARCH_S`] seconds, to deliver payment
@@ -476,7 +476,7 @@ impl Daemon {
     where
         S: Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send,
     {
-        let register = |link| self.uplinks.insert(Carrier::Socket.number(link), remote);
+        let register = |link| self.uplinks.insert(Carrier::Socket.engine_link_id(link), remote);
         self.sockets.initiate(socket, register).await;
     }
 

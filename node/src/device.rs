@@ -17,7 +17,7 @@ const FILE: &str = "author";
 /// # Errors
 /// Fails if the directory is already initialised or cannot be written.
 pub fn make(home: &Home, network: &Network, bank: BankNumber) -> Result<Keys, HomeError> {
-    let (signing, sealing) = (secret(home)?, secret(home)?);
+    let (signing, sealing) = (random_secret(home)?, random_secret(home)?);
     let mut number = [0; 32];
     number[..2].copy_from_slice(&bank.0.to_le_bytes());
     home.write_secrets(FILE, &[("bank", number), ("signing", signing), ("sealing", sealing)])?;
@@ -38,7 +38,7 @@ pub fn keys(home: &Home) -> Result<Keys, HomeError> {
     Ok(Keys { author, signing, sealing })
 }
 
-fn secret(home: &Home) -> Result<[u8; 32], HomeError> {
+fn random_secret(home: &Home) -> Result<[u8; 32], HomeError> {
     let mut bytes = [0; 32];
     fill(&mut bytes).map_err(|error| HomeError::Io {
         path: home.dir().to_owned(),

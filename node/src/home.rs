@@ -98,7 +98,7 @@ impl Home {
     /// Fails if it is not initialised, or other users can access it.
     pub fn open(dir: &Path) -> Result<Self, HomeError> {
         let home = Self { dir: dir.to_owned() };
-        if !is_there(&home.genesis_path())? {
+        if !path_exists(&home.genesis_path())? {
             return Err(HomeError::NotInitialised(dir.to_owned()));
         }
         check_mode(dir, 0o700)?;
@@ -111,8 +111,8 @@ impl Home {
     /// Fails if it is already initialised or cannot be created.
     pub fn create(dir: &Path) -> Result<Self, HomeError> {
         let home = Self { dir: dir.to_owned() };
-        if is_there(&home.genesis_path())? {
-            let keys = is_there(&home.dir.join("keys"))?;
+        if path_exists(&home.genesis_path())? {
+            let keys = path_exists(&home.dir.join("keys"))?;
             let (kept, gone) = (HomeError::AlreadyInitialised, HomeError::KeysMissing);
             return Err(if keys { kept(dir.to_owned()) } else { gone(dir.to_owned()) });
         }
@@ -132,7 +132,7 @@ impl Home {
     /// # Errors
     /// Fails if it has no keys, or other users can access it.
     pub fn open_keys(dir: &Path) -> Result<Self, HomeError> {
-        if !is_there(&dir.join("keys"))? {
+        if !path_exists(&dir.join("keys"))? {
             return Err(HomeError::NotInitialised(dir.to_owned()));
         }
         check_mode(dir, 0o700)?;
@@ -186,7 +186,7 @@ impl Home {
                 b"Signature: 8a477f597d28d172789f06886806bc55\n# hundi keys: not to be backed up\n";
             write_new(&dir.join("CACHEDIR.TAG"), mark, 0o600)?;
         }
-        write_new(&dir.join(name), lines(secrets).as_bytes(), 0o600)
+        write_new(&dir.join(name), format_secrets(secrets).as_bytes(), 0o600)
     }
 
     /// Appends a secret to an existing key file.
@@ -195,7 +195,7 @@ impl Home {
     /// Fails if the file cannot be read or written; it is then unchanged.
     pub fn add_secret(&self, file: &str, name: &str, secret: [u8; 32]) -> Result<(), HomeError> {
         let mut text = self.read_key_file(file)?;
-        text.push_str(&lines(&[(name, secret)]));
+        text.push_str(&format_secrets(&[(name, secret)]));
         self.replace(&format!("keys/{file}"), text.as_bytes())
     }
 
@@ -225,8 +225,8 @@ impl Home {
 
     fn read_key_file(&self, file: &str) -> Result<String, HomeError> {
         let path = self.dir.join("keys").join(file);
-        if !is_there(&path)? {
-            return Err(if is_there(&self.genesis_path())? {
+        if !path_exists(&path)? {
+            return Err(if path_exists(&self.genesis_path())? {
                 HomeError::KeysMissing(self.dir.clone())
             } else {
                 HomeError::NotInitialised(self.dir.clone())
@@ -276,7 +276,7 @@ impl Home {
 
 /// Returns whether `path` exists. A permission error or a dangling symbolic link (an unmounted
 /// disk) is an error, not `false`.
-fn is_there(path: &Path) -> Result<bool, HomeError> {
+fn path_exists(path: &Path) -> Result<bool, HomeError> {
     match fs::metadata(path) {
         Ok(_) => Ok(true),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
@@ -365,7 +365,7 @@ pub fn read_private(path: &Path) -> Result<String, HomeError> {
     text.ok_or_else(unreadable).map_err(HomeError::io(path))
 }
 
-fn lines(secrets: &[(&str, [u8; 32])]) -> String {
+fn format_secrets(secrets: &[(&str, [u8; 32])]) -> String {
     let line =
         |(name, secret): &(&str, [u8; 32])| format!("{name} {}\n", hundi_ledger::id::Hash(*secret));
     secrets.iter().map(line).collect()
@@ -374,7 +374,7 @@ fn lines(secrets: &[(&str, [u8; 32])]) -> String {
 fn check_mode(path: &Path, want: u32) -> Result<(), HomeError> {
     let mode = fs::metadata(path).map_err(HomeError::io(path))?.permissions().mode() & 0o777;
     // A systemd credential has an ACL for the service, which shows up as the group read bit.
-    let refused = if is_lent(path) { 0o037 } else { 0o077 };
+    let refused = if is_systemd_credential(path) { 0o037 } else { 0o077 };
     if mode & refused != 0 {
         return Err(HomeError::Permissions { path: path.to_owned(), mode, want });
     }
@@ -382,7 +382,7 @@ fn check_mode(path: &Path, want: u32) -> Result<(), HomeError> {
 }
 
 /// Returns whether systemd supplied this file to the service through `LoadCredential=`.
-fn is_lent(path: &Path) -> bool {
+fn is_systemd_credential(path: &Path) -> bool {
     let lent = std::env::var_os("CREDENTIALS_DIRECTORY").filter(|dir| !dir.is_empty());
     lent.is_some_and(|dir| path.parent() == Some(Path::new(&dir)))
 }
@@ -392,7 +392,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_for_the_owner_alone() {
+    fn secrets_round_trip_and_require_owner_only_mode() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("device");
         assert!(matches!(Home::open(&path), Err(HomeError::NotInitialised(_))));
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_looked_at_is_not_called_empty() {
+    fn dangling_link_is_not_reported_as_uninitialised() {
         let dir = tempfile::tempdir().unwrap();
         let (link, file) = (dir.path().join("device"), dir.path().join("file"));
         std::os::unix::fs::symlink(dir.path().join("not mounted"), &link).unwrap();
@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn the_api_is_announced_with_a_fresh_token() {
+    fn announce_api_rotates_token() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::create(&dir.path().join("device")).unwrap();
         assert!(matches!(home.find_api(), Err(HomeError::NotRunning(_))));

@@ -13,7 +13,7 @@ use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use board::Files;
+use board::ParcelStore;
 use futures::future::BoxFuture;
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_engine::board::{Board, MESSAGE_BYTES_MAX, Question};
@@ -35,13 +35,14 @@ use vouchers::{Banks, VoucherStore};
 /// engine chooses which peer to evict for a new one.
 pub const SOCKETS_MAX: usize = 320;
 /// Message size limits for a browser wallet's mesh link.
-const LINK: Limits =
+const LINK_LIMITS: Limits =
     Limits { incoming_bytes_max: SOCKET_BYTES_MAX, outgoing_bytes_max: SOCKET_BYTES_MAX };
 /// Message size limits for group and voucher relay sessions. The largest response is a full set of
 /// voucher codes.
-const VISIT: Limits = Limits { incoming_bytes_max: MESSAGE_BYTES_MAX, outgoing_bytes_max: 1 << 20 };
+const RELAY_LIMITS: Limits =
+    Limits { incoming_bytes_max: MESSAGE_BYTES_MAX, outgoing_bytes_max: 1 << 20 };
 /// Maximum number of concurrent group and voucher relay sessions, and the timeout of each.
-const VISITS: (usize, Duration) = (64, Duration::from_secs(30));
+const RELAY_SESSIONS_MAX: (usize, Duration) = (64, Duration::from_secs(30));
 /// Text shown when the hub's address is opened in a browser.
 const GREETING: &str =
     "This is a hundi box, and it works. Scan the second code on its paper with your wallet.\n";
@@ -50,8 +51,8 @@ const GREETING: &str =
 #[derive(Clone, Debug)]
 pub struct PhoneListener {
     daemon: Daemon,
-    places: Arc<Semaphore>,
-    all: usize,
+    slots: Arc<Semaphore>,
+    capacity: usize,
 }
 
 impl PhoneListener {
@@ -59,20 +60,20 @@ impl PhoneListener {
     /// [`SOCKETS_MAX`].
     pub fn new(daemon: Daemon, crowd: usize) -> Self {
         let all = SOCKETS_MAX + crowd;
-        Self { daemon, places: Arc::new(Semaphore::new(all)), all }
+        Self { daemon, slots: Arc::new(Semaphore::new(all)), capacity: all }
     }
 
     /// Returns the number of connected wallets.
     pub fn connected(&self) -> usize {
-        self.all - self.places.available_permits()
+        self.capacity - self.slots.available_permits()
     }
 
     /// Upgrades the request to a mesh link, or returns `None` if no connection slot is free. The
     /// `Origin` header is not checked, because the link's messages are self-authenticating.
     pub fn carry(&self, upgrade: WebSocketUpgrade) -> Option<Response> {
-        let place = (Arc::clone(&self.places).try_acquire_owned().ok()?, serve::socket_place()?);
+        let place = (Arc::clone(&self.slots).try_acquire_owned().ok()?, serve::socket_place()?);
         let sockets = self.daemon.sockets().clone();
-        Some(websocket::accept(upgrade, LINK, move |socket| {
+        Some(websocket::accept(upgrade, LINK_LIMITS, move |socket| {
             Box::pin(async move {
                 let _place = place;
                 sockets.carry(frames(socket), false).await;
@@ -99,7 +100,7 @@ fn frames(socket: &mut WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>>
 }
 
 /// Serves one wallet's group relay requests, until one is malformed or a disk write fails.
-async fn visit(socket: &mut WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
+async fn serve_group_relay(socket: &mut WebSocket, board: Arc<Mutex<ParcelStore>>) -> Option<()> {
     let mut frames = frames(socket);
     loop {
         let (asked, board) = (frames.next().await?, Arc::clone(&board));
@@ -107,7 +108,7 @@ async fn visit(socket: &mut WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
             let question = Question::decode(&asked).ok()?;
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
             let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
-            board.clear(now);
+            board.evict(now);
             let failed =
                 |error: &HomeError| tracing::warn!(%error, "failed to store a group's parcel");
             board.answer(&question, now).inspect_err(failed).ok()
@@ -117,34 +118,34 @@ async fn visit(socket: &mut WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
 }
 
 /// Serves a wallet's single voucher sync request.
-async fn hand_over(
+async fn serve_voucher_sync(
     socket: &mut WebSocket,
-    shelf: Arc<Mutex<VoucherStore>>,
+    store: Arc<Mutex<VoucherStore>>,
     daemon: Daemon,
 ) -> Option<()> {
     let mut frames = frames(socket);
     let visit = serde_json::from_slice(&frames.next().await?).ok()?;
     let banks = daemon.ask(|engine, _| Banks::of(engine.replica())).await.ok()?;
     let codes = spawn_blocking(move || {
-        shelf.lock().unwrap_or_else(PoisonError::into_inner).visit(&banks, &visit)
+        store.lock().unwrap_or_else(PoisonError::into_inner).sync_codes(&banks, &visit)
     });
     frames.send(serde_json::to_vec(&codes.await.ok()?).ok()?).await.ok()
 }
 
 /// Upgrades the request and runs a relay session with a timeout. Responds with 503 if no slot is
 /// free.
-fn admit(
-    places: &Arc<Semaphore>,
+fn accept_relay_session(
+    slots: &Arc<Semaphore>,
     upgrade: WebSocketUpgrade,
     visit: impl for<'a> FnOnce(&'a mut WebSocket) -> BoxFuture<'a, Option<()>> + Send + 'static,
 ) -> Response {
-    let Ok(place) = Arc::clone(places).try_acquire_owned() else {
+    let Ok(place) = Arc::clone(slots).try_acquire_owned() else {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     };
-    websocket::accept(upgrade, VISIT, move |socket| {
+    websocket::accept(upgrade, RELAY_LIMITS, move |socket| {
         Box::pin(async move {
             let _place = place;
-            let _ended = timeout(VISITS.1, visit(socket)).await;
+            let _ended = timeout(RELAY_SESSIONS_MAX.1, visit(socket)).await;
         })
     })
 }
@@ -161,20 +162,24 @@ pub async fn serve(
     groups: PathBuf,
     anybody: bool,
 ) -> std::io::Result<()> {
-    let shelf = Arc::new(Mutex::new(VoucherStore::new(groups.with_file_name("vouchers"))));
-    let board = Arc::new(Mutex::new(spawn_blocking(|| Files::open(groups)).await?));
-    let places = Arc::new(Semaphore::new(VISITS.0));
+    let voucher_store = Arc::new(Mutex::new(VoucherStore::new(groups.with_file_name("vouchers"))));
+    let board = Arc::new(Mutex::new(spawn_blocking(|| ParcelStore::open(groups)).await?));
+    let places = Arc::new(Semaphore::new(RELAY_SESSIONS_MAX.0));
     let (same, node) = (Arc::clone(&places), daemon.clone());
-    let at_board =
-        async move |upgrade| admit(&places, upgrade, |socket| Box::pin(visit(socket, board)));
-    let at_shelf = async move |upgrade| {
-        admit(&same, upgrade, |socket| Box::pin(hand_over(socket, shelf, node)))
+    let group_relay = async move |upgrade| {
+        accept_relay_session(&places, upgrade, |socket| Box::pin(serve_group_relay(socket, board)))
     };
-    let link = async |State(door): State<PhoneListener>, upgrade: WebSocketUpgrade| {
-        door.carry(upgrade).unwrap_or_else(|| StatusCode::SERVICE_UNAVAILABLE.into_response())
+    let voucher_sync = async move |upgrade| {
+        accept_relay_session(&same, upgrade, |socket| {
+            Box::pin(serve_voucher_sync(socket, voucher_store, node))
+        })
+    };
+    let link = async |State(phones): State<PhoneListener>, upgrade: WebSocketUpgrade| {
+        phones.carry(upgrade).unwrap_or_else(|| StatusCode::SERVICE_UNAVAILABLE.into_response())
     };
     let routes = Router::new().route("/", get(GREETING)).route("/v1/link", get(link));
-    let routes = routes.route("/v1/groups", get(at_board)).route("/v1/vouchers", get(at_shelf));
+    let routes =
+        routes.route("/v1/groups", get(group_relay)).route("/v1/vouchers", get(voucher_sync));
     let admits = if anybody { |_| true } else { is_near };
     serve::serve_only(listener, routes.with_state(PhoneListener::new(daemon, 0)), admits).await
 }

@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_text() {
+    fn substituted_value_is_escaped_and_not_expanded() {
         let marks = [("{name}", escape("<b>\"{bank}\" & Co")), ("{bank}", "Sahakari".to_owned())];
         let filled = fill("p { top: 0 } {name}, {bank}.", &marks);
         assert_eq!(filled, "p { top: 0 } &lt;b&gt;&quot;{bank}&quot; &amp; Co, Sahakari.");

@@ -40,10 +40,10 @@ pub fn for_reader(text: &str, dir: &Path) -> Result<String, QrError> {
         .filter(|_| is_terminal)
         .map(|(width, _)| usize::from(width.0));
     let declared = || std::env::var("COLUMNS").ok()?.parse().ok().filter(|it: &usize| *it > 0);
-    in_columns(text, measured.or_else(declared).unwrap_or(COLUMNS), is_terminal, dir)
+    render_within_width(text, measured.or_else(declared).unwrap_or(COLUMNS), is_terminal, dir)
 }
 
-fn in_columns(
+fn render_within_width(
     text: &str,
     columns: usize,
     has_colours: bool,
@@ -87,22 +87,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_margin_narrows_before_a_line_wraps() {
+    fn quiet_zone_shrinks_to_fit_terminal() {
         let dir = tempfile::tempdir().unwrap();
         // This code has 21 modules.
         for (columns, width) in [(80, 29), (28, 27), (25, 25)] {
-            let picture = in_columns("HUNDI:ABC", columns, false, dir.path()).unwrap();
+            let picture = render_within_width("HUNDI:ABC", columns, false, dir.path()).unwrap();
             assert!(picture.lines().all(|line| line.chars().count() == width), "{picture}");
         }
-        assert!(in_columns("HUNDI:ABC", 24, false, dir.path()).unwrap().contains("code.svg"));
+        assert!(
+            render_within_width("HUNDI:ABC", 24, false, dir.path()).unwrap().contains("code.svg")
+        );
     }
 
     #[test]
-    fn a_code_that_is_wider_than_the_window_is_a_picture() {
+    fn too_wide_code_is_saved_as_svg() {
         let dir = tempfile::tempdir().unwrap();
-        let fits = in_columns("HUNDI:ABC", 40, true, dir.path()).unwrap();
+        let fits = render_within_width("HUNDI:ABC", 40, true, dir.path()).unwrap();
         assert!(fits.lines().all(|it| it.starts_with(BLACK_ON_WHITE) && it.ends_with(PLAIN)));
-        let wide = in_columns(&"HUNDI:ABC".repeat(40), 40, true, dir.path()).unwrap();
+        let wide = render_within_width(&"HUNDI:ABC".repeat(40), 40, true, dir.path()).unwrap();
         assert!(wide.contains("code.svg") && wide.lines().count() == 1, "{wide}");
         assert!(std::fs::read_to_string(dir.path().join("code.svg")).unwrap().contains("<svg"));
     }

@@ -23,7 +23,7 @@ mod tests {
     use std::thread::current;
 
     #[test]
-    fn a_burst_of_blocking_work_shares_a_bounded_number_of_threads() {
+    fn blocking_burst_stays_within_thread_limit() {
         static GATE: RwLock<()> = RwLock::new(());
         let (runtime, closed) = (start().unwrap(), GATE.write());
         let job = || GATE.read().map(|_open| current().id()).unwrap();

@@ -17,14 +17,14 @@ use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 /// A connection is closed after this long without complete request headers, or with an unread
 /// response.
-const IDLE: Duration = Duration::from_secs(75);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// Delay after a failed `accept`, such as when file descriptors run out.
-const PAUSE: Duration = Duration::from_millis(200);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Ceiling for raising the open-file limit. Links, store segments and databases use a few hundred
 /// files.
 const FILES_MAX: u64 = 65_536;
 /// A listener's connection limit is the open-file limit divided by this.
-const CONNECTIONS_PART: u64 = 4;
+const CONNECTIONS_DIVISOR: u64 = 4;
 
 /// Raises the process's open-file limit as far as the system allows, up to 65,536, and returns the
 /// resulting limit. A service's default of 1,024 is too low for a node's connections and store
@@ -47,8 +47,8 @@ pub fn sockets_max() -> usize {
 
 /// Acquires one of the process-wide WebSocket slots, or returns `None` if all are taken.
 pub fn socket_place() -> Option<SemaphorePermit<'static>> {
-    static PLACES: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(sockets_max()));
-    let place = PLACES.try_acquire().ok();
+    static SLOTS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(sockets_max()));
+    let place = SLOTS.try_acquire().ok();
     SOCKETS_REFUSED.fetch_add(u64::from(place.is_none()), Ordering::Relaxed);
     place
 }
@@ -65,7 +65,7 @@ pub async fn serve(
     router: Router,
     end: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    serve_within(listener, router, end, IDLE, |_| true).await
+    serve_with_options(listener, router, end, IDLE_TIMEOUT, |_| true).await
 }
 
 /// Serves forever, closing connections from IP addresses that `admits` rejects.
@@ -77,17 +77,17 @@ pub async fn serve_only(
     router: Router,
     admits: fn(IpAddr) -> bool,
 ) -> io::Result<()> {
-    serve_within(listener, router, std::future::pending(), IDLE, admits).await
+    serve_with_options(listener, router, std::future::pending(), IDLE_TIMEOUT, admits).await
 }
 
-async fn serve_within(
+async fn serve_with_options(
     listener: TcpListener,
     router: Router,
     end: impl Future<Output = ()>,
     idle: Duration,
     admits: fn(IpAddr) -> bool,
 ) -> io::Result<()> {
-    let places = usize::try_from(open_files() / CONNECTIONS_PART).unwrap_or(usize::MAX);
+    let places = usize::try_from(open_files() / CONNECTIONS_DIVISOR).unwrap_or(usize::MAX);
     let places = Arc::new(Semaphore::new(places.min(Semaphore::MAX_PERMITS)));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(idle);
@@ -110,7 +110,7 @@ async fn serve_within(
             Ok(_) => continue,
             Err(error) => {
                 tracing::warn!(%error, "cannot accept connections");
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                 continue;
             }
         };
@@ -147,11 +147,17 @@ mod tests {
     use tokio::sync::Notify;
 
     #[tokio::test]
-    async fn a_connection_that_says_nothing_is_closed() {
+    async fn idle_connection_is_closed() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route("/", get(|| async { "chai" }));
-        tokio::spawn(serve_within(listener, router, pending(), Duration::from_secs(2), |_| true));
+        tokio::spawn(serve_with_options(
+            listener,
+            router,
+            pending(),
+            Duration::from_secs(2),
+            |_| true,
+        ));
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         let mut said = String::new();
@@ -161,7 +167,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_does_not_read_its_answer_loses_its_place() {
+    async fn unread_response_closes_connection() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let asked = Arc::new(Notify::new());
@@ -174,7 +180,9 @@ mod tests {
         let router = Router::new().route("/", get(answer));
         let end = async move { asked.notified().await };
         let served =
-            tokio::spawn(serve_within(listener, router, end, Duration::from_secs(1), |_| true));
+            tokio::spawn(serve_with_options(listener, router, end, Duration::from_secs(1), |_| {
+                true
+            }));
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         // The server returns only after its last connection has closed.

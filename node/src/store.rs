@@ -45,7 +45,7 @@ use segment::Segment;
 /// Maximum attempts of one read that races with compaction. Each retry means that a whole segment
 /// was rewritten, so even two are rare. The limit also ends the loop if the index refers to a
 /// missing segment.
-const MOVES_MAX: u32 = 16;
+const READ_ATTEMPTS_MAX: u32 = 16;
 
 /// One change to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -203,12 +203,12 @@ impl Store {
         let mut bytes = FRAME_OPENING_BYTES + FRAME_CLOSING_BYTES;
         for write in batch {
             let (_, subject, key, value) = write.parts();
-            within("subject", subject.len(), SUBJECT_BYTES_MAX)?;
-            within("key", key.len(), KEY_BYTES_MAX)?;
-            within("value", value.len(), VALUE_BYTES_MAX)?;
+            check_limit("subject", subject.len(), SUBJECT_BYTES_MAX)?;
+            check_limit("key", key.len(), KEY_BYTES_MAX)?;
+            check_limit("value", value.len(), VALUE_BYTES_MAX)?;
             bytes += record_bytes(subject.len(), key.len(), value.len());
         }
-        within("batch", bytes, BATCH_BYTES_MAX)?;
+        check_limit("batch", bytes, BATCH_BYTES_MAX)?;
         let mut writer = self.writer()?;
         self.append(&mut writer, bytes, |builder, draft, segment| {
             for write in batch {
@@ -229,7 +229,7 @@ impl Store {
     /// Durably raises the store's format version, so that older programs reject it with
     /// [`OpenError::Format`]. Idempotent; the version never decreases.
     pub fn require_format(&self, format: u16) -> Result<(), CommitError> {
-        within("format", format.into(), codec::FORMAT_MAX.into())?;
+        check_limit("format", format.into(), codec::FORMAT_MAX.into())?;
         let mut writer = self.writer()?;
         if writer.head.header.format >= format {
             return Ok(());
@@ -239,7 +239,7 @@ impl Store {
 
     /// Returns the value of a key, if it has one.
     pub fn get(&self, subject: &[u8], key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
-        for _ in 0..MOVES_MAX {
+        for _ in 0..READ_ATTEMPTS_MAX {
             let page = index::find_page(self.index.db(), subject, key)
                 .map_err(|error| self.index_error(error))?;
             let Some(item) = page.as_ref().and_then(|(_, page, _)| page.find(key)) else {
@@ -441,7 +441,7 @@ impl fmt::Debug for Store {
     }
 }
 
-fn within(what: &'static str, bytes: usize, limit: usize) -> Result<(), CommitError> {
+fn check_limit(what: &'static str, bytes: usize, limit: usize) -> Result<(), CommitError> {
     if bytes > limit {
         return Err(CommitError::Limit { what, bytes, limit });
     }

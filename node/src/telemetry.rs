@@ -8,7 +8,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, Registry, fmt};
 
 /// Default log filter.
-const LEVELS: &str = "warn,libp2p_gossipsub=error";
+const DEFAULT_FILTER: &str = "warn,libp2p_gossipsub=error";
 
 /// Log output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -87,6 +87,8 @@ fn has_colours() -> bool {
 fn filter(levels: Option<&Levels>) -> EnvFilter {
     match levels {
         Some(Levels(levels)) => EnvFilter::new(levels),
-        None => EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(LEVELS)),
+        None => {
+            EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER))
+        }
     }
 }

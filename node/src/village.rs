@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn spellings_that_read_alike_name_one_village() {
+    fn equivalent_spellings_share_one_id() {
         for text in ["rampur khurd", " RAMPUR\u{a0} Khurd\r\n", "\u{feff}\u{200e}Rampur Khurd"] {
             assert_eq!(id(text), id("Rampur Khurd"), "{text:?}");
         }
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn text_that_names_nothing_is_refused() {
+    fn invalid_village_names_are_rejected() {
         for text in ["", " ", "..", "a\0b", &"x".repeat(CHARS_MAX + 1)] {
             assert_eq!(text.parse::<VillageName>(), Err(VillageNameError), "{text:?}");
         }

@@ -98,12 +98,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_close_gets_a_reply() {
+    async fn close_frame_is_acknowledged() {
         assert_eq!(replies(&[]).await, [0x88, 0]);
     }
 
     #[tokio::test]
-    async fn pongs_do_not_pile_up_for_a_client_that_does_not_read() {
+    async fn pongs_are_bounded_for_non_reading_client() {
         // Far more than the kernel's socket buffers hold in both directions.
         let pings = [&PING_OF_125[..], &[b'p'; 125]].concat().repeat(300_000);
         let pongs = replies(&pings).await.len();

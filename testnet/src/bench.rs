@@ -40,7 +40,7 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use facts::Facts;
+use facts::Results;
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -92,7 +92,7 @@ pub struct OutputArgs {
 /// Fails if a case cannot run or is interrupted. Missed targets are listed in the report instead.
 pub fn run(options: &Options) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let mut facts = Facts::new(options);
+    let mut facts = Results::new(options);
     if options.cases.contains(&Case::Sets) {
         sets::run(options, &mut facts, &progress)?;
     }

@@ -14,20 +14,20 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use facts::{Facts, Held};
+use facts::{Results, ScenarioResult};
 use std::io::{BufRead, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
 /// Prefix of the guest console lines that carry a scenario result.
-const LINE: &str = "HUNDI-BLE ";
+const RESULT_PREFIX: &str = "HUNDI-BLE ";
 /// Exit status of `guest.sh` when a prerequisite is missing.
-const RIG_LACKS: i32 = 3;
+const EXIT_MISSING_PREREQUISITE: i32 = 3;
 /// Base timeout for a guest run, in seconds. Generous because the machine is emulated.
-const GUEST_S: u64 = 1_200;
+const GUEST_TIMEOUT_S: u64 = 1_200;
 /// Additional timeout per timed payment, in seconds.
-const PAYMENT_S: u64 = 40;
+const PAYMENT_TIMEOUT_S: u64 = 40;
 
 /// Options for the Bluetooth tests.
 #[derive(Clone, Debug, Args)]
@@ -71,16 +71,16 @@ pub fn run(options: &Options) -> Result<Report> {
     let dir = options.dir.as_deref().unwrap_or(temporary.path());
     progress.say("a bank enrols people; their devices are packed up");
     let payload = pack::pack(dir, &binaries, &options.play)?;
-    let mut facts = Facts { offers: cost::count()?, ..Facts::default() };
-    let within_s = GUEST_S + PAYMENT_S * options.play.payments;
+    let mut facts = Results { offers: cost::count()?, ..Results::default() };
+    let within_s = GUEST_TIMEOUT_S + PAYMENT_TIMEOUT_S * options.play.payments;
     for machine in Machine::ALL {
-        let names = inside::wanted(machine, &options.play.only);
+        let names = inside::selected_names(machine, &options.play.only);
         if names.is_empty() {
             continue;
         }
         progress.say(&format!("{machine} starts; the first time it is built first"));
         pack::prepare(&payload, machine, &names, &options.play)?;
-        play(&payload, machine, within_s, &progress, &mut facts)?;
+        run_guest(&payload, machine, within_s, &progress, &mut facts)?;
     }
     Ok(facts.report(progress.elapsed_ms()))
 }
@@ -109,46 +109,48 @@ impl std::fmt::Display for Machine {
 
 /// Boots the guest and collects the scenario results from its console. Saves the console log next
 /// to the payload.
-fn play(
+fn run_guest(
     payload: &Path,
     machine: Machine,
     within_s: u64,
     progress: &Progress,
-    facts: &mut Facts,
+    facts: &mut Results,
 ) -> Result<()> {
     let console_file = payload.with_extension(format!("{machine:?}.console").to_lowercase());
     let mut console = std::fs::File::create(&console_file).context("the guest's console")?;
     let mut command = Command::new("bash");
-    command.arg(rig()).arg("run").arg(payload).arg(within_s.to_string());
+    command.arg(guest_script()).arg("run").arg(payload).arg(within_s.to_string());
     command.env("HUNDI_GUEST_MB", pack::GUEST_MB.to_string());
     command.stdin(Stdio::null()).stdout(Stdio::piped());
-    let mut child = command.spawn().with_context(|| format!("cannot run {}", rig().display()))?;
+    let mut child =
+        command.spawn().with_context(|| format!("cannot run {}", guest_script().display()))?;
     let stdout = child.stdout.take().context("the guest's console")?;
     for line in BufReader::new(stdout).lines() {
         check_interrupted()?;
         let line = line.context("the guest's console")?;
         writeln!(console, "{line}").context("the guest's console")?;
-        let Some(said) = line.strip_prefix(LINE) else { continue };
-        let held: Held = serde_json::from_str(said).context("what the guest said")?;
+        let Some(said) = line.strip_prefix(RESULT_PREFIX) else { continue };
+        let held: ScenarioResult = serde_json::from_str(said).context("what the guest said")?;
         progress.say(&held.to_string());
         facts.scenarios.push(held);
     }
     let status = child.wait().context("the guest")?;
     check_interrupted()?;
-    if status.code() == Some(RIG_LACKS) {
+    if status.code() == Some(EXIT_MISSING_PREREQUISITE) {
         bail!("the machine with Bluetooth cannot be had: see above");
     }
     if !status.success() && facts.scenarios.iter().all(|held| held.held) {
         let tail = tail(&console_file);
-        facts
-            .scenarios
-            .push(Held::broken("the guest runs to its end", format!("{status}\n{tail}")));
+        facts.scenarios.push(ScenarioResult::failure(
+            "the guest runs to its end",
+            format!("{status}\n{tail}"),
+        ));
     }
     Ok(())
 }
 
 /// Returns the path of the script that builds and runs the virtual machine.
-fn rig() -> PathBuf {
+fn guest_script() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("ble/guest.sh")
 }
 

@@ -147,7 +147,7 @@ pub fn run(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<Run> {
 /// As for [`run`].
 pub fn witnessed(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<(Run, Facts)> {
     let mut world = World::new(seed, scenario.clone(), canary)?;
-    let facts = live(&mut world);
+    let facts = run_all_phases(&mut world);
     Ok((finish(world), facts))
 }
 
@@ -170,9 +170,9 @@ pub fn run_measured(seed: u64, scenario: &Scenario) -> Result<(Run, Cost)> {
     let from = thread_ns();
     let mut world = World::new(seed, scenario.clone(), None)?;
     let made = thread_ns();
-    storm(&mut world);
+    run_storm(&mut world);
     let stormed = thread_ns();
-    end(&mut world);
+    run_final_phases(&mut world);
     let cost = Cost {
         morning_ns: made.saturating_sub(from),
         storm_ns: stormed.saturating_sub(made),
@@ -182,12 +182,12 @@ pub fn run_measured(seed: u64, scenario: &Scenario) -> Result<(Run, Cost)> {
 }
 
 /// Runs all phases after setup, and returns the audited trace.
-fn live(world: &mut World) -> Facts {
-    storm(world);
-    end(world)
+fn run_all_phases(world: &mut World) -> Facts {
+    run_storm(world);
+    run_final_phases(world)
 }
 
-fn storm(world: &mut World) {
+fn run_storm(world: &mut World) {
     let storm_ms = u64::from(world.scenario.minutes) * 60_000;
     let mut until_ms = 0;
     // Idle days that were skipped do not count towards the scenario's duration.
@@ -199,14 +199,14 @@ fn storm(world: &mut World) {
 
 /// Runs the recovery, bank visit and claim expiry phases if `scenario.heals` is set, then audits
 /// the run.
-fn end(world: &mut World) -> Facts {
-    let acts: [fn(&mut World); 3] = [World::calm_down, World::visit_banks, World::end_claims];
+fn run_final_phases(world: &mut World) -> Facts {
+    let acts: [fn(&mut World); 3] = [World::run_calm, World::visit_banks, World::end_claims];
     for act in acts {
         if world.scenario.heals && world.violation.is_none() && !world.stopped {
             act(world);
         }
     }
-    let facts = world.facts();
+    let facts = world.take_audit_trace();
     world.audit(&facts);
     facts
 }

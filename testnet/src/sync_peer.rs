@@ -26,11 +26,11 @@ pub const LINE_BYTES_MAX: usize = 256 * 1024;
 pub fn run(mut input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     let mut peer = None;
     while let Some(line) = next_line(&mut input)? {
-        let mut answer = Answer::default();
+        let mut answer = Response::default();
         let command = line.and_then(|line| Command::parse(&line));
         let quits = matches!(command, Ok(Command::Quit));
-        let told = command.and_then(|command| Peer::carry_out(&mut peer, command, &mut answer));
-        if let Err(error) = told {
+        let result = command.and_then(|command| Peer::execute(&mut peer, command, &mut answer));
+        if let Err(error) = result {
             answer.line(format_args!("error {error}"));
         }
         answer.line(format_args!("."));
@@ -62,9 +62,9 @@ fn next_line(input: &mut impl BufRead) -> io::Result<Option<Result<Vec<u8>, Line
 
 /// Buffer for the lines of one response.
 #[derive(Default)]
-struct Answer(String);
+struct Response(String);
 
-impl Answer {
+impl Response {
     fn line(&mut self, line: Arguments<'_>) {
         self.0.push_str(&format!("{line}\n"));
     }

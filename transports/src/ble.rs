@@ -83,7 +83,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_off_the_air_brings_a_link_up(
+        fn arbitrary_input_never_opens_link(
             values in proptest::collection::vec(
                 (0_u8..=255, proptest::collection::vec(any::<u8>(), 0..120)), 0..12),
             tagged in any::<bool>(),

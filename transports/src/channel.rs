@@ -387,7 +387,7 @@ mod tests {
 
     use super::*;
 
-    fn stranger_pair(entropy: u8) -> (Channel, Channel) {
+    fn xx_channel_pair(entropy: u8) -> (Channel, Channel) {
         let (alice, bob) = (LinkKey::from_bytes([10; 32]), LinkKey::from_bytes([20; 32]));
         let mut one =
             Handshake::new(Role::InitiateStranger, &alice, b"net", [entropy; 32]).unwrap();
@@ -400,13 +400,13 @@ mod tests {
     }
 
     #[test]
-    fn strangers_agree_on_a_hash_and_on_each_other() {
-        let (mut one, mut two) = stranger_pair(1);
+    fn xx_handshake_agrees_on_hash_and_keys() {
+        let (mut one, mut two) = xx_channel_pair(1);
         assert_eq!(one.handshake_hash(), two.handshake_hash());
         assert_eq!(one.remote_key(), LinkKey::from_bytes([20; 32]).public());
         assert_eq!(two.remote_key(), LinkKey::from_bytes([10; 32]).public());
         assert!(one.initiator() && !two.initiator());
-        assert_ne!(one.handshake_hash(), stranger_pair(3).0.handshake_hash());
+        assert_ne!(one.handshake_hash(), xx_channel_pair(3).0.handshake_hash());
         for message in [&b"a"[..], b"", &[9; SIGNAL_BYTES_MAX]] {
             assert_eq!(two.open(&one.seal(message).unwrap()).unwrap(), message);
             assert_eq!(one.open(&two.seal(message).unwrap()).unwrap(), message);
@@ -416,15 +416,15 @@ mod tests {
     }
 
     #[test]
-    fn the_same_entropy_gives_the_same_bytes() {
-        let (mut one, _) = stranger_pair(1);
-        let (mut again, _) = stranger_pair(1);
+    fn channel_is_deterministic_given_entropy() {
+        let (mut one, _) = xx_channel_pair(1);
+        let (mut again, _) = xx_channel_pair(1);
         assert_eq!(one.handshake_hash(), again.handshake_hash());
         assert_eq!(one.seal(b"x").unwrap(), again.seal(b"x").unwrap());
     }
 
     #[test]
-    fn a_payment_rides_in_the_first_message_and_its_receipt_in_the_answer() {
+    fn ik_handshake_carries_payloads_both_ways() {
         let (payer, payee) = (LinkKey::from_bytes([1; 32]), LinkKey::from_bytes([2; 32]));
         let role = Role::InitiateKnown { responder: payee.public() };
         let mut one = Handshake::new(role, &payer, b"net", [3; 32]).unwrap();
@@ -441,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_payload_fits_every_message() {
+    fn maximum_payload_fits_every_handshake_message() {
         let payload = vec![5; HANDSHAKE_PAYLOAD_BYTES_MAX];
         let key = LinkKey::from_bytes([1; 32]);
         let mut one = Handshake::new(Role::InitiateStranger, &key, b"", [3; 32]).unwrap();
@@ -457,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn another_network_or_another_key_is_refused() {
+    fn wrong_prologue_or_key_is_rejected() {
         let (payer, payee) = (LinkKey::from_bytes([1; 32]), LinkKey::from_bytes([2; 32]));
         let role = Role::InitiateKnown { responder: payee.public() };
         let first = Handshake::new(role, &payer, b"net", [3; 32]).unwrap().write(b"hello").unwrap();
@@ -470,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn turns_are_kept() {
+    fn out_of_turn_handshake_steps_fail() {
         let key = LinkKey::from_bytes([1; 32]);
         let mut one = Handshake::new(Role::InitiateStranger, &key, b"", [3; 32]).unwrap();
         assert_eq!(one.read(&[0; 64]), Err(HandshakeError::OutOfTurn));
@@ -481,16 +481,16 @@ mod tests {
     }
 
     #[test]
-    fn repeated_reordered_and_altered_records_are_refused() {
-        let (mut one, mut two) = stranger_pair(1);
+    fn replayed_reordered_or_altered_records_are_rejected() {
+        let (mut one, mut two) = xx_channel_pair(1);
         let (first, second) = (one.seal(b"1").unwrap(), one.seal(b"2").unwrap());
         assert_eq!(two.open(&second), Err(OpenError::Refused));
         assert_eq!(two.open(&first), Err(OpenError::Refused), "nothing opens after a failure");
-        let (mut one, mut two) = stranger_pair(1);
+        let (mut one, mut two) = xx_channel_pair(1);
         let first = one.seal(b"1").unwrap();
         assert_eq!(two.open(&first).unwrap(), b"1");
         assert_eq!(two.open(&first), Err(OpenError::Refused));
-        let (mut one, mut two) = stranger_pair(1);
+        let (mut one, mut two) = xx_channel_pair(1);
         let first = one.seal(b"1").unwrap();
         assert_eq!(one.open(&first), Err(OpenError::Refused), "one's own record comes back");
         let mut altered = first;
@@ -500,9 +500,9 @@ mod tests {
 
     #[test]
     #[ignore = "long: as many messages as one key seals"]
-    fn keys_are_replaced_on_both_sides_at_the_same_message() {
-        let (mut one, mut two) = stranger_pair(1);
-        let mut spy = stranger_pair(1).1;
+    fn both_ends_rekey_at_same_message() {
+        let (mut one, mut two) = xx_channel_pair(1);
+        let mut spy = xx_channel_pair(1).1;
         for number in 0..REKEY_MESSAGES + 2 {
             let record = one.seal(&number.to_le_bytes()).unwrap();
             assert_eq!(two.open(&record).unwrap(), number.to_le_bytes());
@@ -516,8 +516,8 @@ mod tests {
     }
 
     #[test]
-    fn a_used_up_channel_says_so() {
-        let (mut one, mut two) = stranger_pair(1);
+    fn nonce_limit_reports_exhausted() {
+        let (mut one, mut two) = xx_channel_pair(1);
         two.transport.set_receiving_nonce(CHANNEL_MESSAGES_MAX);
         let record = one.seal(b"x").unwrap();
         assert_eq!(two.open(&record), Err(OpenError::Exhausted));
@@ -525,7 +525,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_bytes_open_nothing(input in proptest::collection::vec(any::<u8>(), 0..300)) {
+        fn arbitrary_bytes_never_authenticate(input in proptest::collection::vec(any::<u8>(), 0..300)) {
             let clear = usize::from(input.len() >= 32);
             prop_assert!(read_arbitrary(&input) <= clear);
         }

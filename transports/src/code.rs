@@ -20,8 +20,8 @@ pub const CODE_CHARACTERS_MAX: usize = 667;
 pub const CODES_MAX: usize = 64;
 
 /// Size of a code's header, in bytes: checksum, index and count.
-const HEAD_BYTES: usize = 6;
-const PIECE_BYTES_MAX: usize = (CODE_CHARACTERS_MAX - PREFIX.len()) * 5 / 8 - HEAD_BYTES;
+const HEADER_BYTES: usize = 6;
+const PIECE_BYTES_MAX: usize = (CODE_CHARACTERS_MAX - PREFIX.len()) * 5 / 8 - HEADER_BYTES;
 
 /// Reason why a text is not a valid code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -41,7 +41,7 @@ pub fn write(messages: &[Vec<u8>]) -> Option<Vec<String>> {
     let stream = frames.collect::<Option<Vec<_>>>()?.concat();
     let pieces: Vec<&[u8]> = stream.chunks(PIECE_BYTES_MAX).collect();
     let count = u8::try_from(pieces.len()).ok().filter(|count| usize::from(*count) <= CODES_MAX)?;
-    let check = check(&stream);
+    let check = series_checksum(&stream);
     let code = |(place, piece): (u8, &&[u8])| {
         let head = [&check[..], &[place, count]].concat();
         format!("{PREFIX}{}", BASE32_NOPAD.encode(&[&head, *piece].concat()))
@@ -49,7 +49,7 @@ pub fn write(messages: &[Vec<u8>]) -> Option<Vec<String>> {
     Some((0..).zip(&pieces).map(code).collect())
 }
 
-fn check(stream: &[u8]) -> [u8; 4] {
+fn series_checksum(stream: &[u8]) -> [u8; 4] {
     let [a, b, c, d, ..] = blake3::derive_key("hundi 2026 code series v1", stream);
     [a, b, c, d]
 }
@@ -86,7 +86,7 @@ impl Reader {
         let text = text.trim().to_ascii_uppercase();
         let code = text.strip_prefix(PREFIX).ok_or(ReadError::Other)?;
         let bytes = BASE32_NOPAD.decode(code.as_bytes()).map_err(|_| ReadError::Damaged)?;
-        let (head, piece) = bytes.split_first_chunk::<HEAD_BYTES>().ok_or(ReadError::Damaged)?;
+        let (head, piece) = bytes.split_first_chunk::<HEADER_BYTES>().ok_or(ReadError::Damaged)?;
         let [a, b, c, d, place, count] = *head;
         if place >= count || usize::from(count) > CODES_MAX || piece.len() > PIECE_BYTES_MAX {
             return Err(ReadError::Damaged);
@@ -100,15 +100,15 @@ impl Reader {
         let read = self.pieces.iter().flatten().count();
         let stream: Vec<u8> =
             self.pieces.iter().map_while(Option::as_ref).flatten().copied().collect();
-        if read == self.pieces.len() && check(&stream) != [a, b, c, d] {
+        if read == self.pieces.len() && series_checksum(&stream) != [a, b, c, d] {
             *self = Self::default();
             return Err(ReadError::Damaged);
         }
-        Ok(Progress { messages: whole(&stream)?, read, of: self.pieces.len(), is_new })
+        Ok(Progress { messages: complete_messages(&stream)?, read, of: self.pieces.len(), is_new })
     }
 }
 
-fn whole(mut stream: &[u8]) -> Result<Vec<Vec<u8>>, ReadError> {
+fn complete_messages(mut stream: &[u8]) -> Result<Vec<Vec<u8>>, ReadError> {
     let mut decoder = Decoder::new(MESSAGE_BYTES_MAX);
     let mut messages = Vec::new();
     while !stream.is_empty() {
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn read_in_any_order_each_message_comes_as_soon_as_it_can() {
+    fn out_of_order_codes_deliver_messages_incrementally() {
         let codes = write(&messages()).unwrap();
         assert_eq!(codes.len(), 4);
         assert!(codes.iter().all(|code| code.len() <= CODE_CHARACTERS_MAX));
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn another_series_begins_anew_and_damage_is_noticed() {
+    fn reader_switches_series_and_detects_damage() {
         let (codes, others) = (write(&messages()).unwrap(), write(&[vec![9; 500]]).unwrap());
         let mut reader = Reader::default();
         reader.take(&codes[0]).unwrap();
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn too_much_for_a_camera_is_not_written() {
+    fn oversized_series_is_not_written() {
         assert_eq!(write(&[vec![1; 30_000]]), None);
     }
 }

@@ -50,7 +50,7 @@ pub trait Rig: Sized + Send {
     fn backlog_bytes_max() -> usize;
 }
 
-async fn patient<T>(what: &str, future: impl Future<Output = T>) -> T {
+async fn with_timeout<T>(what: &str, future: impl Future<Output = T>) -> T {
     match timeout(PATIENCE, future).await {
         Ok(result) => result,
         Err(_) => panic!("hangs: {what}"),
@@ -58,7 +58,7 @@ async fn patient<T>(what: &str, future: impl Future<Output = T>) -> T {
 }
 
 async fn event<E: Endpoint>(end: &mut E) -> LinkEvent {
-    match patient("next event", end.next()).await {
+    match with_timeout("next event", end.next()).await {
         Some(event) => event,
         None => panic!("the transport stopped"),
     }
@@ -79,7 +79,7 @@ async fn message<E: Endpoint>(end: &mut E, from: LinkId) -> Vec<u8> {
 }
 
 async fn send<E: Endpoint>(end: &E, link: LinkId, bytes: Vec<u8>) {
-    let sent = patient("send", end.send(link, bytes)).await;
+    let sent = with_timeout("send", end.send(link, bytes)).await;
     assert_eq!(sent, Ok(()), "send on {link}");
 }
 
@@ -95,7 +95,7 @@ async fn pair<R: Rig>() -> (R, [R::End; 2], [LinkInfo; 2]) {
 }
 
 /// Returns a message that starts with `number`, with a length that varies from 4 to `bytes_max`.
-fn numbered(number: u32, bytes_max: usize) -> Vec<u8> {
+fn numbered_message(number: u32, bytes_max: usize) -> Vec<u8> {
     let spread = (number as usize).wrapping_mul(7_919) % bytes_max;
     let mut bytes = number.to_le_bytes().to_vec();
     bytes.resize(spread.max(4), u8::try_from(number % 251).unwrap_or(0));
@@ -117,11 +117,16 @@ pub async fn both_ends_agree<R: Rig>() {
 pub async fn messages_arrive_in_order<R: Rig>() {
     const COUNT: u32 = 200;
     let (_rig, [mut one, mut two], [at_one, at_two]) = pair::<R>().await;
-    async fn talk<E: Endpoint>(end: &mut E, link: LinkId, say: &[Vec<u8>], hear: &[Vec<u8>]) {
+    async fn exchange<E: Endpoint>(
+        end: &mut E,
+        link: LinkId,
+        outgoing: &[Vec<u8>],
+        expected: &[Vec<u8>],
+    ) {
         let (mut said, mut heard) = (0, 0);
-        while said < say.len() || heard < hear.len() {
-            if said < say.len() {
-                match end.try_send(link, say[said].clone()) {
+        while said < outgoing.len() || heard < expected.len() {
+            if said < outgoing.len() {
+                match end.try_send(link, outgoing[said].clone()) {
                     Ok(()) => {
                         said += 1;
                         continue;
@@ -130,22 +135,22 @@ pub async fn messages_arrive_in_order<R: Rig>() {
                     Err(error) => panic!("message {said}: {error}"),
                 }
             }
-            if heard < hear.len() {
-                assert_eq!(message(end, link).await, hear[heard], "message {heard}");
+            if heard < expected.len() {
+                assert_eq!(message(end, link).await, expected[heard], "message {heard}");
                 heard += 1;
             } else {
-                send(end, link, say[said].clone()).await;
+                send(end, link, outgoing[said].clone()).await;
                 said += 1;
             }
         }
     }
-    let mut say: Vec<Vec<u8>> = (0..COUNT).map(|number| numbered(number, 9_000)).collect();
+    let mut say: Vec<Vec<u8>> = (0..COUNT).map(|number| numbered_message(number, 9_000)).collect();
     say.push(vec![1]);
     say.push(vec![2; MESSAGE_BYTES_MAX]);
     let hear: Vec<Vec<u8>> = say.iter().rev().cloned().collect();
     tokio::join!(
-        talk(&mut one, at_one.link, &say, &hear),
-        talk(&mut two, at_two.link, &hear, &say),
+        exchange(&mut one, at_one.link, &say, &hear),
+        exchange(&mut two, at_two.link, &hear, &say),
     );
 }
 
@@ -223,7 +228,7 @@ pub async fn a_cut_leaves_only_whole_messages<R: Rig>() {
         rig.cut(0, 1, after_bytes).await;
         for number in 0..8 {
             // The sender may have detected the cut already.
-            let sent = patient("send", one.send(at_one.link, vec![number; LENGTH])).await;
+            let sent = with_timeout("send", one.send(at_one.link, vec![number; LENGTH])).await;
             assert!(matches!(sent, Ok(()) | Err(SendError::NoLink)), "{sent:?}");
         }
         let mut received = 0;

@@ -94,7 +94,7 @@ pub enum DecodeError {
 pub fn encode<'a>(items: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, EncodeError> {
     let mut bytes = Vec::from(MAGIC);
     bytes.push(VERSION);
-    let mut check = Check::begin();
+    let mut check = ChecksumChain::begin();
     let mut count: u32 = 0;
     for item in items {
         let length = match u32::try_from(item.len()) {
@@ -152,7 +152,7 @@ pub fn decode(bytes: &[u8]) -> Result<Contents, DecodeError> {
         return Err(DecodeError::Version { version: *version });
     }
     let mut items = Vec::new();
-    let mut check = Check::begin();
+    let mut check = ChecksumChain::begin();
     let ending = loop {
         let at = bytes.len() - rest.len();
         match next_item(&mut rest, &mut check, items.len()) {
@@ -172,7 +172,7 @@ enum Next<'a> {
     Corrupt,
 }
 
-fn next_item<'a>(rest: &mut &'a [u8], check: &mut Check, count: usize) -> Next<'a> {
+fn next_item<'a>(rest: &mut &'a [u8], check: &mut ChecksumChain, count: usize) -> Next<'a> {
     let Some((length, after)) = rest.split_first_chunk::<4>() else {
         return Next::Truncated;
     };
@@ -201,11 +201,11 @@ fn next_item<'a>(rest: &mut &'a [u8], check: &mut Check, count: usize) -> Next<'
 
 /// Chained checksum state. Each checksum covers the previous one, which reveals missing, duplicated
 /// and reordered items.
-struct Check([u8; CHECK_BYTES]);
+struct ChecksumChain([u8; CHECK_BYTES]);
 
-impl Check {
+impl ChecksumChain {
     fn begin() -> Self {
-        Check([0; CHECK_BYTES])
+        ChecksumChain([0; CHECK_BYTES])
     }
 
     fn next(&mut self, length: u32, content: &[u8]) -> [u8; CHECK_BYTES] {
@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn items_beyond_one_file_continue_in_the_next_volume() {
+    fn excess_items_continue_in_next_volume() {
         let count = FILE_BYTES_MAX / ITEM_BYTES_MAX + 1;
         let items: Vec<Vec<u8>> = (0..count).map(|at| vec![at as u8; ITEM_BYTES_MAX]).collect();
         assert_eq!(encode(items.iter().map(Vec::as_slice)), Err(EncodeError::FileTooLong));
@@ -247,13 +247,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn files_come_back(items in items()) {
+        fn container_round_trips(items in items()) {
             let contents = decode(&file(&items)).unwrap();
             prop_assert_eq!(contents, Contents { items, ending: Ending::Complete });
         }
 
         #[test]
-        fn a_cut_file_gives_its_whole_items(items in items(), cut in any::<prop::sample::Index>()) {
+        fn truncated_file_yields_intact_items(items in items(), cut in any::<prop::sample::Index>()) {
             let bytes = file(&items);
             let cut = HEADER_BYTES + cut.index(bytes.len() - HEADER_BYTES);
             let contents = decode(&bytes[..cut]).unwrap();
@@ -266,7 +266,7 @@ mod tests {
         }
 
         #[test]
-        fn a_damaged_byte_is_found_and_the_items_before_it_kept(
+        fn corrupt_byte_keeps_earlier_items(
             items in items(),
             at in any::<prop::sample::Index>(),
             change in 1_u8..=255,
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn moved_doubled_and_missing_items_are_found() {
+    fn reordered_duplicated_and_missing_items_are_detected() {
         let item = |number: u8| vec![number; 8];
         let bytes = file(&[item(1), item(2), item(3)]);
         let length = 8 + ITEM_OVERHEAD_BYTES;
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn limits_are_kept_both_ways() {
+    fn encode_and_decode_enforce_limits() {
         assert_eq!(encode([&b""[..]]), Err(EncodeError::ItemLength { bytes: 0 }));
         let long = vec![0; ITEM_BYTES_MAX + 1];
         let bytes = long.len();
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_replaced_whole_or_not_at_all() {
+    fn write_file_replaces_atomically() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("carried.hundi");
         write_file(&path, [&b"one"[..], b"two"]).unwrap();

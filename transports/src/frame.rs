@@ -146,7 +146,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_split_of_the_stream_gives_the_same_frames(
+        fn frames_survive_any_stream_split(
             bodies in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..40), 0..8),
             cuts in proptest::collection::vec(any::<prop::sample::Index>(), 0..8),
         ) {
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_frame_passes_and_one_byte_more_does_not() {
+    fn frame_size_limit_is_exact() {
         let longest = vec![7; FRAME_BYTES_MAX];
         let stream = encode(&longest, usize::MAX).unwrap();
         assert_eq!(decode_all(&stream, usize::MAX).unwrap(), (vec![longest], true));
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_decoder_stays_failed() {
+    fn decoder_error_is_permanent() {
         let mut decoder = Decoder::new(4);
         let mut input: &[u8] = &[5, 0, 1, 2, 3, 4, 5, 1, 0, 9];
         assert!(decoder.next(&mut input).is_err());
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_inside_a_frame_is_not_a_boundary() {
+    fn truncated_frame_is_not_at_boundary() {
         let stream = encode(b"whole", 16).unwrap();
         for cut in 1..stream.len() {
             assert_eq!(decode_all(&stream[..cut], 16).unwrap(), (vec![], false), "cut at {cut}");

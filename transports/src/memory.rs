@@ -83,13 +83,13 @@ pub enum ConnectError {
 #[derive(Debug)]
 pub struct Network {
     conditions: Conditions,
-    dice: SeededRng,
+    rng: SeededRng,
     now: Duration,
     nodes: Vec<Node>,
     links: BTreeMap<LinkId, Pair>,
     /// Future events, ordered by time and then by insertion.
-    agenda: BTreeMap<(Duration, u64), ScheduledEvent>,
-    planned: u64,
+    scheduled: BTreeMap<(Duration, u64), ScheduledEvent>,
+    scheduled_count: u64,
     next_link: u64,
 }
 
@@ -123,19 +123,19 @@ impl Network {
     pub fn new(seed: u64, conditions: Conditions) -> Self {
         Network {
             conditions,
-            dice: SeededRng::new(seed),
+            rng: SeededRng::new(seed),
             now: Duration::ZERO,
             nodes: Vec::new(),
             links: BTreeMap::new(),
-            agenda: BTreeMap::new(),
-            planned: 0,
+            scheduled: BTreeMap::new(),
+            scheduled_count: 0,
             next_link: 0,
         }
     }
 
     /// Adds a node in place 0.
     pub fn add_node(&mut self) -> NodeId {
-        let key = LinkKey::from_bytes(self.dice.bytes());
+        let key = LinkKey::from_bytes(self.rng.bytes());
         self.nodes.push(Node { key, place: 0, events: VecDeque::new() });
         NodeId(self.nodes.len() - 1)
     }
@@ -159,7 +159,10 @@ impl Network {
         }
         for link in checks {
             let since = self.now;
-            self.plan(since + self.conditions.silence_max, ScheduledEvent::Silence { link, since });
+            self.schedule(
+                since + self.conditions.silence_max,
+                ScheduledEvent::Silence { link, since },
+            );
         }
     }
 
@@ -187,7 +190,7 @@ impl Network {
             return Err(ConnectError::OutOfReach);
         }
         let prologue = b"hundi memory link v1";
-        let entropy = [self.dice.bytes(), self.dice.bytes()];
+        let entropy = [self.rng.bytes(), self.rng.bytes()];
         let initiate = Handshake::new(Role::InitiateStranger, &one.key, prologue, entropy[0]);
         let respond = Handshake::new(Role::RespondStranger, &two.key, prologue, entropy[1]);
         // The cipher suite is fixed, so this cannot fail.
@@ -237,8 +240,8 @@ impl Network {
     pub fn close(&mut self, now: Duration, node: NodeId, link: LinkId) {
         self.advance(now);
         if let Some(side) = self.side_of(node, link) {
-            self.say_goodbye(link, side, Farewell::Closed);
-            self.end(link, side, CloseReason::ClosedHere);
+            self.send_goodbye(link, side, Farewell::Closed);
+            self.close_end(link, side, CloseReason::ClosedHere);
         }
     }
 
@@ -258,7 +261,7 @@ impl Network {
     pub fn inject(&mut self, now: Duration, node: NodeId, link: LinkId, bytes: &[u8]) {
         self.advance(now);
         if let Some(side) = self.side_of(node, link) {
-            self.hear(link, side, bytes);
+            self.deliver_bytes(link, side, bytes);
         }
     }
 
@@ -278,25 +281,25 @@ impl Network {
 
     /// Returns the time of the next scheduled event, if any.
     pub fn next_due(&self) -> Option<Duration> {
-        self.agenda.first_key_value().map(|((due, _), _)| *due)
+        self.scheduled.first_key_value().map(|((due, _), _)| *due)
     }
 
     /// Processes all events that are due by `now`. Every method that takes `now` does this first.
     pub fn advance(&mut self, now: Duration) {
-        while let Some(entry) = self.agenda.first_entry() {
+        while let Some(entry) = self.scheduled.first_entry() {
             let due = entry.key().0;
             if due > now {
                 break;
             }
             let happening = entry.remove();
             self.now = self.now.max(due);
-            self.happen(happening);
+            self.run_event(happening);
         }
         self.now = self.now.max(now);
     }
 
-    fn happen(&mut self, happening: ScheduledEvent) {
-        match happening {
+    fn run_event(&mut self, event: ScheduledEvent) {
+        match event {
             ScheduledEvent::Segment { link, to, number, bytes } => {
                 let Some(pair) = self.links.get_mut(&link) else {
                     return;
@@ -304,26 +307,26 @@ impl Network {
                 if pair.apart_since.is_some() {
                     // The ends are out of range, so retransmit later.
                     let again = self.now + self.conditions.retransmit_after;
-                    self.plan(again, ScheduledEvent::Segment { link, to, number, bytes });
+                    self.schedule(again, ScheduledEvent::Segment { link, to, number, bytes });
                     return;
                 }
                 for bytes in pair.ends[to].in_order(number, bytes) {
-                    self.hear(link, to, &bytes);
+                    self.deliver_bytes(link, to, &bytes);
                 }
             }
             ScheduledEvent::Silence { link, since } => {
                 let apart = self.links.get(&link).and_then(|pair| pair.apart_since);
                 if apart == Some(since) {
-                    self.end(link, 0, CloseReason::Silent);
-                    self.end(link, 1, CloseReason::Silent);
+                    self.close_end(link, 0, CloseReason::Silent);
+                    self.close_end(link, 1, CloseReason::Silent);
                 }
             }
-            ScheduledEvent::Severed { link, to } => self.end(link, to, CloseReason::Cut),
+            ScheduledEvent::Severed { link, to } => self.close_end(link, to, CloseReason::Cut),
         }
     }
 
     /// Delivers in-order stream bytes to one end of a link, applying any pending cut.
-    fn hear(&mut self, link: LinkId, side: usize, bytes: &[u8]) {
+    fn deliver_bytes(&mut self, link: LinkId, side: usize, bytes: &[u8]) {
         let Some(pair) = self.links.get_mut(&link) else {
             return;
         };
@@ -337,18 +340,18 @@ impl Network {
             None => (bytes, false),
         };
         while let Some(heard) =
-            self.links.get_mut(&link).and_then(|pair| pair.ends[side].hear(&mut bytes))
+            self.links.get_mut(&link).and_then(|pair| pair.ends[side].receive(&mut bytes))
         {
-            self.on_heard(link, side, heard);
+            self.on_receive_event(link, side, heard);
         }
         if cut {
-            self.end(link, side, CloseReason::Cut);
+            self.close_end(link, side, CloseReason::Cut);
             let at = self.now + self.latency();
-            self.plan(at, ScheduledEvent::Severed { link, to: 1 - side });
+            self.schedule(at, ScheduledEvent::Severed { link, to: 1 - side });
         }
     }
 
-    fn on_heard(&mut self, link: LinkId, side: usize, heard: ReceiveEvent) {
+    fn on_receive_event(&mut self, link: LinkId, side: usize, heard: ReceiveEvent) {
         match heard {
             ReceiveEvent::Answer(message) => self.transmit(link, side, &message),
             ReceiveEvent::Up { answer, handshake_hash } => {
@@ -358,27 +361,27 @@ impl Network {
                 let initiator = side == 0;
                 let message_bytes_max = MESSAGE_BYTES_MAX;
                 let info = LinkInfo { link, handshake_hash, initiator, message_bytes_max };
-                self.tell(link, side, LinkEvent::Up(info));
+                self.emit_event(link, side, LinkEvent::Up(info));
             }
             ReceiveEvent::Signal(Signal::Message(bytes)) => {
-                self.tell(link, side, LinkEvent::Message { link, bytes });
+                self.emit_event(link, side, LinkEvent::Message { link, bytes });
             }
             ReceiveEvent::Signal(Signal::KeepAlive) => {}
             ReceiveEvent::Signal(Signal::Goodbye(farewell)) => {
-                self.end(link, side, farewell.reason())
+                self.close_end(link, side, farewell.reason())
             }
             ReceiveEvent::Broken => {
-                self.say_goodbye(link, side, Farewell::Misbehaved);
-                self.end(link, side, CloseReason::Misbehaved);
+                self.send_goodbye(link, side, Farewell::Misbehaved);
+                self.close_end(link, side, CloseReason::Misbehaved);
                 // No goodbye can be sent before the channel is open, so also schedule a cut for the
                 // peer.
                 let at = self.now + self.conditions.latency_max * 2;
-                self.plan(at, ScheduledEvent::Severed { link, to: 1 - side });
+                self.schedule(at, ScheduledEvent::Severed { link, to: 1 - side });
             }
         }
     }
 
-    fn say_goodbye(&mut self, link: LinkId, side: usize, farewell: Farewell) {
+    fn send_goodbye(&mut self, link: LinkId, side: usize, farewell: Farewell) {
         let goodbye = Signal::Goodbye(farewell).encode();
         let record = self.links.get_mut(&link).and_then(|pair| pair.ends[side].seal(&goodbye));
         if let Some(record) = record {
@@ -387,7 +390,7 @@ impl Network {
     }
 
     /// Closes one end of a link, and removes the link once both ends have closed.
-    fn end(&mut self, link: LinkId, side: usize, reason: CloseReason) {
+    fn close_end(&mut self, link: LinkId, side: usize, reason: CloseReason) {
         let Some(pair) = self.links.get_mut(&link) else {
             return;
         };
@@ -397,14 +400,14 @@ impl Network {
         let was_up = pair.ends[side].finish();
         let both = pair.ends.iter().all(End::is_ended);
         if was_up {
-            self.tell(link, side, LinkEvent::Down { link, reason });
+            self.emit_event(link, side, LinkEvent::Down { link, reason });
         }
         if both {
             self.links.remove(&link);
         }
     }
 
-    fn tell(&mut self, link: LinkId, side: usize, event: LinkEvent) {
+    fn emit_event(&mut self, link: LinkId, side: usize, event: LinkEvent) {
         if let Some(pair) = self.links.get(&link)
             && let Some(node) = self.nodes.get_mut(pair.ends[side].node.0)
         {
@@ -422,26 +425,26 @@ impl Network {
             };
             let number = pair.ends[from].next_number();
             let mut at = self.now + self.latency();
-            if self.dice.per_mille(self.conditions.held_back_per_mille) {
+            if self.rng.per_mille(self.conditions.held_back_per_mille) {
                 at += self.conditions.latency_max;
             }
-            while self.dice.per_mille(self.conditions.lost_per_mille.min(900)) {
+            while self.rng.per_mille(self.conditions.lost_per_mille.min(900)) {
                 at += self.conditions.retransmit_after;
             }
             let (to, bytes) = (1 - from, segment.to_vec());
-            self.plan(at, ScheduledEvent::Segment { link, to, number, bytes });
+            self.schedule(at, ScheduledEvent::Segment { link, to, number, bytes });
         }
     }
 
     fn latency(&mut self) -> Duration {
         let (min, max) = (self.conditions.latency_min, self.conditions.latency_max);
         let spread = u64::try_from(max.saturating_sub(min).as_nanos()).unwrap_or(u64::MAX);
-        min + Duration::from_nanos(self.dice.below(spread.saturating_add(1)))
+        min + Duration::from_nanos(self.rng.below(spread.saturating_add(1)))
     }
 
-    fn plan(&mut self, at: Duration, happening: ScheduledEvent) {
-        self.agenda.insert((at, self.planned), happening);
-        self.planned += 1;
+    fn schedule(&mut self, at: Duration, event: ScheduledEvent) {
+        self.scheduled.insert((at, self.scheduled_count), event);
+        self.scheduled_count += 1;
     }
 
     /// Returns the index of `node`'s end of a link, unless that end has closed.

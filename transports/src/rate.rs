@@ -87,7 +87,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn never_more_than_the_burst_and_the_rate_allow(
+        fn try_take_never_exceeds_rate_and_burst(
             per_second in 1_u64..1000,
             burst in 1_u64..1000,
             steps in proptest::collection::vec((0_u64..500, 1_u64..200), 1..200),
@@ -106,7 +106,7 @@ mod tests {
         }
 
         #[test]
-        fn waiting_as_told_keeps_the_rate(
+        fn returned_delay_enforces_rate(
             per_second in 1_u64..1000,
             burst in 1_u64..1000,
             units in proptest::collection::vec(1_u64..3000, 1..50),
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn extremes_neither_overflow_nor_go_back_in_time() {
+    fn bucket_handles_extremes_and_backward_time() {
         let rate = Rate { per_second: u64::MAX, burst: u64::MAX };
         let mut bucket = Bucket::new(rate, Duration::from_secs(9));
         assert!(bucket.try_take(Duration::from_secs(1), u64::MAX));

@@ -83,7 +83,7 @@ impl End {
         match &mut self.stage {
             Stage::Handshake(handshake) => {
                 if !handshake.read(frame).is_ok_and(|payload| payload.is_empty()) {
-                    return self.over(CloseReason::Misbehaved);
+                    return self.close_with(CloseReason::Misbehaved);
                 }
                 let reply = self.write();
                 FrameOutcome { reply, event: self.open() }
@@ -95,8 +95,8 @@ impl End {
                         FrameOutcome { reply: None, event: Some(Event::Message(message)) }
                     }
                     Some(Signal::KeepAlive) => FrameOutcome::default(),
-                    Some(Signal::Goodbye(farewell)) => self.over(farewell.reason()),
-                    None => self.over(CloseReason::Misbehaved),
+                    Some(Signal::Goodbye(farewell)) => self.close_with(farewell.reason()),
+                    None => self.close_with(CloseReason::Misbehaved),
                 }
             }
             Stage::Over => FrameOutcome::default(),
@@ -120,7 +120,7 @@ impl End {
         }
     }
 
-    fn over(&mut self, reason: CloseReason) -> FrameOutcome {
+    fn close_with(&mut self, reason: CloseReason) -> FrameOutcome {
         self.stage = Stage::Over;
         FrameOutcome { reply: None, event: Some(Event::Down(reason)) }
     }
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_come_up_talk_and_part() {
+    fn link_opens_exchanges_messages_and_closes() {
         let (mut one, mut two, up) = pair([b"a"; 2]);
         assert!(matches!((&up[0], &up[1]), (Some(Event::Up(a)), Some(Event::Up(b))) if a == b));
         for message in [&b"one"[..], b"two"] {
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn other_networks_and_garbage_end_it() {
+    fn wrong_network_or_garbage_closes_link() {
         let (_, _, [one, _]) = pair([b"a", b"b"]);
         assert_eq!(one, Some(Event::Down(CloseReason::Misbehaved)));
         let (_, mut two, _) = pair([b"a"; 2]);

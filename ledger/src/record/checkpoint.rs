@@ -169,7 +169,7 @@ impl Checkpoint {
     }
 
     /// Returns whether the bank decided an entry other than `hash` at this sequence number.
-    fn has_other(&self, sequence: u32, hash: &Hash) -> bool {
+    fn decided_other_entry(&self, sequence: u32, hash: &Hash) -> bool {
         match self.frontier.filter(|frontier| frontier.sequence == sequence) {
             Some(frontier) => frontier.hash != *hash,
             None => {
@@ -184,8 +184,9 @@ impl Checkpoint {
     /// its predecessor. If so, the author has signed conflicting entries.
     pub fn contradicts(&self, claim: &Claim) -> bool {
         let before = claim.sequence().checked_sub(1).zip(claim.position.previous());
-        self.has_other(claim.sequence(), &claim.id)
-            || before.is_some_and(|(sequence, previous)| self.has_other(sequence, &previous))
+        self.decided_other_entry(claim.sequence(), &claim.id)
+            || before
+                .is_some_and(|(sequence, previous)| self.decided_other_entry(sequence, &previous))
     }
 
     /// Returns whether a money entry that the checkpoint does not list may be unknown to the bank,
@@ -195,7 +196,7 @@ impl Checkpoint {
         let spends = claim.start < claim.spent_total;
         let is_beyond = claim.spent_total > self.total(claim.serial);
         claim.sequence() < self.undecided_from()
-            && (self.has_other(claim.sequence(), &claim.id)
+            && (self.decided_other_entry(claim.sequence(), &claim.id)
                 || spends && (is_beyond || self.is_complete()))
     }
 

@@ -251,7 +251,7 @@ impl Entry {
     /// # Errors
     /// Returns a [`DecodeError`] if `bytes` is not the canonical encoding of a well-formed entry.
     pub fn decode(network: &NetworkId, bytes: &[u8]) -> Result<Self, DecodeError> {
-        let (id, header, signature, body) = parts(network, bytes)?;
+        let (id, header, signature, body) = decode_parts(network, bytes)?;
         Ok(Self { id, header, signature, body: body.to_vec() })
     }
 
@@ -261,7 +261,7 @@ impl Entry {
         network: &NetworkId,
         bytes: &[u8],
     ) -> Result<(AuthorId, Claim), DecodeError> {
-        let (id, header, ..) = parts(network, bytes)?;
+        let (id, header, ..) = decode_parts(network, bytes)?;
         Ok((header.author, Claim::of(&header, id)))
     }
 
@@ -360,7 +360,7 @@ impl Entry {
 }
 
 /// Decodes and validates an entry, returning its id, header, signature and borrowed body.
-fn parts<'a>(
+fn decode_parts<'a>(
     network: &NetworkId,
     bytes: &'a [u8],
 ) -> Result<(Hash, Header, Signature, &'a [u8]), DecodeError> {

@@ -237,7 +237,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn penalty_falls_to_the_floor_and_stays() {
+    fn offline_cap_decreases_to_penalty_floor() {
         let grant = sample();
         let caps: alloc::vec::Vec<u64> =
             [0, 1, 4, 6, 7, 8, 9, u32::MAX].map(|n| grant.offline_cap(n).minor()).into();
@@ -245,7 +245,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn rules_hold() {
+    fn invalid_grant_fields_are_rejected() {
         assert!(sample().check().is_ok());
         let broken: [fn(&mut Grant); 8] = [
             |g| g.flags = 2,

@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 const TAG_ENTRY: u8 = 7;
 const TAG_RECEIPT: u8 = 8;
 /// Initial buffer capacity, enough for most items. A payment with a short memo takes 282 bytes.
-const USUAL_BYTES: usize = 288;
+const INITIAL_CAPACITY_BYTES: usize = 288;
 
 /// A decoded but unverified record of any type. Verify it with [`crate::trust::Trust`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +87,7 @@ impl Item {
 
     /// Returns the tag byte, followed by the encoded record.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(USUAL_BYTES);
+        let mut bytes = Vec::with_capacity(INITIAL_CAPACITY_BYTES);
         bytes.push(self.tag());
         match self {
             Item::Certificate(record) => record.encode_to(&mut bytes),

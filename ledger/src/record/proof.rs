@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn every_form_of_contradiction() {
+    fn every_contradiction_form_is_detected() {
         let pay = Kind::PAYMENT;
         let base = claim(1, pay, 4, 9, 2, (10, 20));
         let table = [

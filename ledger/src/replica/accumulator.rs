@@ -69,7 +69,7 @@ mod tests {
     use alloc::vec::Vec;
 
     #[test]
-    fn order_does_not_matter_and_removal_undoes() {
+    fn digest_ignores_order_and_removal_undoes_insertion() {
         let network = NetworkId([0; 32]);
         let elements: Vec<Hash> = (0..5u8).map(|at| Hash([at; 32])).collect();
         let (mut a, mut b) = (Accumulator::default(), Accumulator::default());

@@ -1,8 +1,8 @@
 //! Per-author replica state: bank records, entries and any double-spend proof.
 
-use super::cache::is_open;
+use super::cache::is_undecided_claim;
 use super::elements::{DomainSeparators, Evidence};
-use super::{Change, Key, Status, honoured};
+use super::{Change, Key, Status, is_honoured};
 use crate::id::{AuthorId, Hash, Serial};
 use crate::limits::{CARRY_WINDOW, GRANTS_HELD_MAX};
 use crate::record::checkpoint::Checkpoint;
@@ -101,19 +101,19 @@ impl Author {
             } else if let Ok(item) = Item::decode(&network, &bytes)
                 && item.subject() == Subject::Author(*author)
             {
-                known.take_stored(item);
+                known.restore_record(item);
             }
         }
         claims.order_by(|claim| claim.id);
         for claim in claims {
-            let _ = known.place(trust, bank_time, claim);
-            let _ = known.trim(trust);
+            let _ = known.insert_entry(trust, bank_time, claim);
+            let _ = known.evict_excess(trust);
         }
         known
     }
 
     /// Inserts a stored grant, checkpoint, freeze or proof without verifying it again.
-    fn take_stored(&mut self, item: Item) {
+    fn restore_record(&mut self, item: Item) {
         match item {
             Item::Grant(record) => {
                 let _ = self.insert_grant(Verified::stored(record));
@@ -171,7 +171,7 @@ impl Author {
             return self.entries.values().copied().collect();
         }
         let decided = self.checkpoint.as_ref().map_or(0, |held| held.undecided_from());
-        let open = self.cached.values().filter(|claim| is_open(decided, claim));
+        let open = self.cached.values().filter(|claim| is_undecided_claim(decided, claim));
         let mut cached: Vec<Claim> = open.copied().collect();
         cached.order_by(|claim| (claim.kind.class(), claim.sequence(), claim.id));
         cached
@@ -191,7 +191,7 @@ impl Author {
 
     /// Returns the checkpoint, unless a later certificate has revoked it.
     pub fn checkpoint_in_effect(&self, trust: &Trust) -> Option<&Verified<Signed<Checkpoint>>> {
-        self.checkpoint.as_ref().filter(|checkpoint| honoured(trust, checkpoint))
+        self.checkpoint.as_ref().filter(|checkpoint| is_honoured(trust, checkpoint))
     }
 
     /// Returns the grant with this serial, unless it is revoked or its claim period ended before
@@ -203,7 +203,7 @@ impl Author {
         serial: Serial,
     ) -> Option<&Verified<Signed<Grant>>> {
         let grant = self.grants.get(&serial)?;
-        (grant.claim_until >= bank_time && honoured(trust, grant)).then_some(grant)
+        (grant.claim_until >= bank_time && is_honoured(trust, grant)).then_some(grant)
     }
 
     /// Returns whether the author has any grant that is neither expired nor revoked.
@@ -221,7 +221,7 @@ impl Author {
     /// Returns the highest money-log sequence number that relays carry: the maximum `carry_to` of
     /// the unrevoked grants and checkpoint.
     pub fn carry_to(&self, trust: &Trust) -> u32 {
-        let grants = self.grants.values().filter(|grant| honoured(trust, grant));
+        let grants = self.grants.values().filter(|grant| is_honoured(trust, grant));
         let granted = grants.map(|grant| grant.carry_to).max().unwrap_or(0);
         self.checkpoint_in_effect(trust).map_or(granted, |held| held.carry_to.max(granted))
     }
@@ -325,7 +325,7 @@ impl Author {
     }
 
     /// Deletes the grants whose claim period has ended, and all other state once no grant is left.
-    pub(super) fn lapse(&mut self, author: AuthorId, bank_time: u32) -> Vec<Change> {
+    pub(super) fn remove_expired(&mut self, author: AuthorId, bank_time: u32) -> Vec<Change> {
         let lapsed: Vec<Serial> = self
             .grants
             .values()
@@ -351,24 +351,29 @@ impl Author {
 
     /// Re-evaluates every entry against the current records: it goes to the core, is cached for
     /// payees or the bank, or is deleted. Also deletes a revoked freeze.
-    pub(super) fn sweep(&mut self, trust: &Trust, bank_time: u32, author: AuthorId) -> Vec<Change> {
+    pub(super) fn reclassify_entries(
+        &mut self,
+        trust: &Trust,
+        bank_time: u32,
+        author: AuthorId,
+    ) -> Vec<Change> {
         let mut changes = Vec::new();
-        if self.freeze.as_ref().is_some_and(|held| !honoured(trust, held)) {
+        if self.freeze.as_ref().is_some_and(|held| !is_honoured(trust, held)) {
             self.freeze = None;
             changes.push(Change::Delete { key: Key::Freeze(author) });
         }
         let cached = core::mem::take(&mut self.cached);
         let entries = core::mem::take(&mut self.entries);
         for claim in cached.into_values().chain(entries.into_values()) {
-            let placed = self.place(trust, bank_time, claim).is_new();
-            let gone = self.trim(trust).or_else(|| (!placed).then_some(claim.id));
+            let placed = self.insert_entry(trust, bank_time, claim).is_new();
+            let gone = self.evict_excess(trust).or_else(|| (!placed).then_some(claim.id));
             changes.extend(gone.map(|id| Change::Delete { key: Key::Entry(author, id) }));
         }
         changes
     }
 
     /// Adds an entry to the core or the cache, or rejects it, as the author's records dictate.
-    pub(super) fn place(&mut self, trust: &Trust, bank_time: u32, claim: Claim) -> Status {
+    pub(super) fn insert_entry(&mut self, trust: &Trust, bank_time: u32, claim: Claim) -> Status {
         match self.admits(trust, bank_time, &claim) {
             Ok(()) => {
                 self.entries.insert((claim.kind.class(), claim.sequence(), claim.id), claim);

@@ -21,33 +21,33 @@ impl Author {
     /// Entries are ordered by that rank, then spending before non-spending, then by sequence
     /// number.
     pub fn cached_by_use(&self) -> Vec<(usize, Claim)> {
-        by_use(self.cached.values().map(|claim| (false, *claim)).collect())
+        sort_by_priority(self.cached.values().map(|claim| (false, *claim)).collect())
     }
 
     /// Returns the id of the entry that caching `claim` would evict, or `None` if there is room.
     /// This is the id of `claim` itself if no cached entry has a lower priority.
     pub fn displaced_by(&self, trust: &Trust, claim: &Claim) -> Option<Hash> {
-        self.least_of_use(trust, Some(claim))
+        self.eviction_candidate(trust, Some(claim))
     }
 
     /// Evicts the lowest-priority entry if the cache is over capacity, and returns its id.
-    pub(super) fn trim(&mut self, trust: &Trust) -> Option<Hash> {
-        let gone = self.least_of_use(trust, None)?;
+    pub(super) fn evict_excess(&mut self, trust: &Trust) -> Option<Hash> {
+        let gone = self.eviction_candidate(trust, None)?;
         self.cached.remove(&gone).map(|claim| claim.id)
     }
 
     /// Returns the entry to evict from the cache plus `new`, if they exceed its capacity. The
     /// capacity depends on which entries are present, never on their arrival order.
-    fn least_of_use(&self, trust: &Trust, new: Option<&Claim>) -> Option<Hash> {
+    fn eviction_candidate(&self, trust: &Trust, new: Option<&Claim>) -> Option<Hash> {
         if self.cached.len() + usize::from(new.is_some()) <= CACHE_ENTRIES_PER_AUTHOR_MAX {
             return None;
         }
         let held = self.cached.values().map(|claim| (false, *claim));
-        let ordered = by_use(held.chain(new.map(|claim| (true, *claim))).collect());
+        let ordered = sort_by_priority(held.chain(new.map(|claim| (true, *claim))).collect());
         let decided = self.checkpoint_in_effect(trust).map_or(0, |held| held.undecided_from());
-        let promised =
+        let is_exempt =
             |before: usize, claim: &Claim| before == 0 && self.is_uncontested(decided, claim);
-        let mut rest = ordered.iter().filter(|(before, claim)| !promised(*before, claim));
+        let mut rest = ordered.iter().filter(|(before, claim)| !is_exempt(*before, claim));
         rest.clone().nth(CACHE_ENTRIES_PER_AUTHOR_MAX)?;
         rest.next_back().map(|(_, claim)| claim.id)
     }
@@ -56,7 +56,7 @@ impl Author {
     /// bank will pay it in full. `decided` is the first undecided sequence number. Excluding
     /// earlier numbers bounds such entries by the relay window.
     fn is_uncontested(&self, decided: u32, claim: &Claim) -> bool {
-        let proof = self.proof.as_ref().filter(|_| is_open(decided, claim));
+        let proof = self.proof.as_ref().filter(|_| is_undecided_claim(decided, claim));
         proof.is_some_and(|proof| {
             let [first, _] = proof.claims();
             proof.class() != claim.kind.class() || claim.sequence() < first.sequence()
@@ -66,13 +66,13 @@ impl Author {
 
 /// Returns whether an entry is a document change, or is at or after `decided`, the first sequence
 /// number that the bank has not decided.
-pub(super) fn is_open(decided: u32, claim: &Claim) -> bool {
+pub(super) fn is_undecided_claim(decided: u32, claim: &Claim) -> bool {
     claim.kind.class() == Class::Document || claim.sequence() >= decided
 }
 
 /// Sorts claims by cache priority, and pairs each with its rank within its sequence number. The
 /// input flag marks a new claim, which loses ties.
-fn by_use(mut claims: Vec<(bool, Claim)>) -> Vec<(usize, Claim)> {
+fn sort_by_priority(mut claims: Vec<(bool, Claim)>) -> Vec<(usize, Claim)> {
     let place = |claim: &Claim| (claim.kind.class(), claim.sequence());
     let is_free = |claim: &Claim| claim.start == claim.spent_total;
     claims.order_by(|(new, claim)| (place(claim), is_free(claim), *new, claim.id));

@@ -5,7 +5,7 @@
 
 use super::author::Author;
 use super::range::Range;
-use super::{Replica, bank_range, honoured, key};
+use super::{Replica, bank_range, is_honoured, key};
 use crate::id::{AuthorId, BankNumber, Hash, NetworkId, Serial, hash_in};
 use crate::record::bulletin::freezes_digest;
 use crate::record::item::Subject;
@@ -57,9 +57,15 @@ impl Evidence {
     }
 
     /// Computes the digest element if the author has an effective grant, and clears it otherwise.
-    pub(super) fn certified(mut self, network: &NetworkId, author: AuthorId, is: bool) -> Self {
+    pub(super) fn with_element(
+        mut self,
+        network: &NetworkId,
+        author: AuthorId,
+        is_certified: bool,
+    ) -> Self {
         let subject = Subject::Author(author);
-        self.element = is.then(|| element(network, "hundi v1 evidence", &subject, &self.parts()));
+        self.element =
+            is_certified.then(|| element(network, "hundi v1 evidence", &subject, &self.parts()));
         self
     }
 }
@@ -139,7 +145,7 @@ impl Replica {
     /// Returns the epoch of the newest bulletin of `bank` if the replica holds every freeze that
     /// the bulletin covers. Returns 0 if one is missing, or the bulletin is absent or revoked.
     pub fn freezes_epoch(&self, bank: BankNumber) -> u32 {
-        let bulletin = self.bulletins.get(&bank).filter(|held| honoured(&self.trust, held));
+        let bulletin = self.bulletins.get(&bank).filter(|held| is_honoured(&self.trust, held));
         let Some(bulletin) = bulletin else { return 0 };
         let held = self.evidence.range(bank_range(bank)).filter_map(|(_, held)| held.freeze);
         let freezes: Vec<Hash> =
@@ -170,7 +176,7 @@ impl Replica {
     }
 
     /// Recomputes a bank's digest element from its certificates and bulletin, and updates the sums.
-    pub(super) fn settle_bank(&mut self, bank: BankNumber) {
+    pub(super) fn reindex_bank(&mut self, bank: BankNumber) {
         let mut parts: Vec<Hash> = self.trust.of(bank).map(|held| held.id()).collect();
         parts.extend(self.bulletins.get(&bank).map(|held| held.id()));
         let network = self.network();
@@ -186,7 +192,7 @@ impl Replica {
     }
 
     /// Recomputes a loaded author's slot, indexes and digest element after its state has changed.
-    pub(super) fn settle(&mut self, author: AuthorId) {
+    pub(super) fn reindex_author(&mut self, author: AuthorId) {
         let (network, bank_time) = (self.network(), self.bank_time(author.bank));
         let Some(known) = self.slots.get(&author).and_then(|slot| slot.resident()) else { return };
         let certified = known.is_certified(&self.trust, bank_time);
@@ -196,7 +202,7 @@ impl Replica {
         });
         let evidence = Evidence::of(known).map(|held| Evidence {
             grant: known.last_to_lapse(&self.trust, bank_time),
-            ..held.certified(&network, author, certified)
+            ..held.with_element(&network, author, certified)
         });
         let cached: Vec<Hash> = known.cached().map(|claim| claim.id).collect();
         let lapses = known.grants().map(|grant| grant.claim_until).min().unwrap_or(0);

@@ -25,9 +25,9 @@ impl Replica {
         outside.retain(|held| !evidence.contains_key(held) && !kept.contains(held));
         *outside_stay += before - outside.len();
         let most = OUTSIDE_AUTHORS_MAX.saturating_sub(*outside_stay).max(OUTSIDE_CARRIED_MIN);
-        let pays =
+        let has_cached_items =
             |held: &AuthorId| self.cached.contains_key(held) || self.receipts.contains_key(held);
-        let idle = outside.iter().find(|held| !pays(held));
+        let idle = outside.iter().find(|held| !has_cached_items(held));
         let gone = idle.or(outside.front()).copied().filter(|_| outside.len() >= most);
         outside.push_back(author);
         self.overflows.outside_authors += u64::from(gone.is_some());
@@ -47,9 +47,10 @@ impl Replica {
         self.is_loading = false;
         let Self { outside, evidence, kept, .. } = self;
         let others = outside.iter().filter(|it| !evidence.contains_key(it) && !kept.contains(it));
-        let pays =
+        let has_cached_items =
             |held: &AuthorId| self.cached.contains_key(held) || self.receipts.contains_key(held);
-        let (pay, idle): (Vec<AuthorId>, Vec<AuthorId>) = others.partition(|held| pays(held));
+        let (pay, idle): (Vec<AuthorId>, Vec<AuthorId>) =
+            others.partition(|held| has_cached_items(held));
         let too_many = (pay.len() + idle.len()).saturating_sub(OUTSIDE_AUTHORS_MAX);
         let gone: BTreeSet<AuthorId> = idle.into_iter().chain(pay).take(too_many).collect();
         outside.retain(|held| !gone.contains(held));

@@ -90,13 +90,13 @@ impl Range {
     /// Creates a range from the highest `bits` bits of `prefix`. Returns `None` if `bits` exceeds
     /// 64, or any lower bit of `prefix` is set.
     pub fn new(bits: u8, prefix: u64) -> Option<Self> {
-        (bits <= 64 && prefix & low(bits) == 0).then_some(Self { bits, prefix })
+        (bits <= 64 && prefix & suffix_mask(bits) == 0).then_some(Self { bits, prefix })
     }
 
     /// Returns the range with a prefix of `bits` bits (clamped to 64) that contains `position`.
     pub fn around(bits: u8, position: u64) -> Self {
         let bits = bits.min(64);
-        Self { bits, prefix: position & !low(bits) }
+        Self { bits, prefix: position & !suffix_mask(bits) }
     }
 
     /// Returns the prefix length, in bits.
@@ -111,12 +111,12 @@ impl Range {
 
     /// Returns the highest position in the range.
     pub fn last(&self) -> u64 {
-        self.prefix | low(self.bits)
+        self.prefix | suffix_mask(self.bits)
     }
 
     /// Returns whether the range contains `position`.
     pub fn contains(&self, position: u64) -> bool {
-        position & !low(self.bits) == self.prefix
+        position & !suffix_mask(self.bits) == self.prefix
     }
 
     /// Returns the intersection: the narrower of two nested ranges, or `None` if they are disjoint.
@@ -127,7 +127,7 @@ impl Range {
 }
 
 /// Returns a mask of all bits below the highest `bits`.
-fn low(bits: u8) -> u64 {
+fn suffix_mask(bits: u8) -> u64 {
     u64::MAX.checked_shr(u32::from(bits)).unwrap_or(0)
 }
 
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_nest_or_are_apart() {
+    fn ranges_are_nested_or_disjoint() {
         let half = Range::new(1, 1 << 63).unwrap();
         let quarter = Range::around(2, u64::MAX);
         assert_eq!(quarter.first(), 3 << 62);

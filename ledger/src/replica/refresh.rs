@@ -43,12 +43,12 @@ impl Replica {
     ) -> Vec<Change> {
         let mut changes = Vec::new();
         for author in self.authors_of(bank, |_| true) {
-            let read = self.load_as_before(&author, shelf, before, bank_time);
+            let read = self.load_for_refresh(&author, shelf, before, bank_time);
             if verify && let Some((known, trust)) = self.author_mut(&author, shelf) {
                 changes.extend(known.drop_unverifiable(trust, author));
             }
             changes.extend(self.refresh_author(author, shelf));
-            self.drop_again(&author, read);
+            self.unload_after_refresh(&author, read);
         }
         changes
     }
@@ -58,7 +58,7 @@ impl Replica {
     pub(super) fn lapse_bank(&mut self, bank: BankNumber, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(bank);
         let due = self.authors_of(bank, |slot| slot.lapses < bank_time);
-        let Some(lapsing) = &mut self.lapsing else { return self.lapse(due, shelf) };
+        let Some(lapsing) = &mut self.lapsing else { return self.refresh_expired(due, shelf) };
         lapsing.retain(|author| author.bank != bank);
         lapsing.extend(due);
         self.lapse_page(shelf)
@@ -83,16 +83,16 @@ impl Replica {
     pub fn lapse_page(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         let Some(due) = &mut self.lapsing else { return Vec::new() };
         let page = due.split_off(due.len().saturating_sub(LAPSES_PER_PAGE));
-        self.lapse(page, shelf)
+        self.refresh_expired(page, shelf)
     }
 
-    fn lapse(&mut self, authors: Vec<AuthorId>, shelf: &dyn Shelf) -> Vec<Change> {
+    fn refresh_expired(&mut self, authors: Vec<AuthorId>, shelf: &dyn Shelf) -> Vec<Change> {
         let mut changes = Vec::new();
         for author in authors {
             let read =
-                self.load_as_before(&author, shelf, &self.trust, self.bank_time(author.bank));
+                self.load_for_refresh(&author, shelf, &self.trust, self.bank_time(author.bank));
             changes.extend(self.refresh_author(author, shelf));
-            self.drop_again(&author, read);
+            self.unload_after_refresh(&author, read);
         }
         changes
     }
@@ -104,8 +104,8 @@ impl Replica {
 
     /// Unloads an author that was loaded only to be refreshed. This is safe because the caller
     /// persists the changes before it accesses the author again.
-    fn drop_again(&mut self, author: &AuthorId, read: bool) {
-        if read && let Some(slot) = self.slots.get_mut(author) {
+    fn unload_after_refresh(&mut self, author: &AuthorId, was_loaded: bool) {
+        if was_loaded && let Some(slot) = self.slots.get_mut(author) {
             slot.unload();
         }
     }
@@ -140,12 +140,12 @@ impl Replica {
     pub(super) fn refresh_author(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(author.bank);
         let Some((known, trust)) = self.author_mut(&author, shelf) else { return Vec::new() };
-        let mut changes = known.lapse(author, bank_time);
-        changes.extend(known.sweep(trust, bank_time, author));
+        let mut changes = known.remove_expired(author, bank_time);
+        changes.extend(known.reclassify_entries(trust, bank_time, author));
         if known.is_empty() {
             changes.extend(self.forget(author, shelf));
         } else {
-            self.settle(author);
+            self.reindex_author(author);
         }
         changes
     }

@@ -50,7 +50,7 @@ impl Replica {
         slot.touched.set(true);
         let known = slot.resident.get_or_init(|| {
             self.loaded.borrow_mut().push_back(*author);
-            Box::new(self.read(author, shelf, &self.trust, self.bank_time(author.bank)))
+            Box::new(self.read_author(author, shelf, &self.trust, self.bank_time(author.bank)))
         });
         Some(known)
     }
@@ -62,7 +62,7 @@ impl Replica {
             Some(known) => Cow::Borrowed(known),
             None => {
                 let bank_time = self.bank_time(author.bank);
-                Cow::Owned(self.read(author, shelf, &self.trust, bank_time))
+                Cow::Owned(self.read_author(author, shelf, &self.trust, bank_time))
             }
         })
     }
@@ -75,7 +75,7 @@ impl Replica {
                 Some(known) => visit(author, known),
                 None => {
                     let bank_time = self.bank_time(author.bank);
-                    visit(author, &self.read(author, shelf, &self.trust, bank_time));
+                    visit(author, &self.read_author(author, shelf, &self.trust, bank_time));
                 }
             }
         }
@@ -134,7 +134,7 @@ impl Replica {
 
     /// Loads an author under the given earlier certificates and bank time, without marking it as
     /// accessed. Returns `true` if it was not in memory, in which case the caller must unload it.
-    pub(super) fn load_as_before(
+    pub(super) fn load_for_refresh(
         &self,
         author: &AuthorId,
         shelf: &dyn Shelf,
@@ -145,13 +145,19 @@ impl Replica {
         if let Some(slot) = self.slots.get(author) {
             slot.resident.get_or_init(|| {
                 read = true;
-                Box::new(self.read(author, shelf, trust, bank_time))
+                Box::new(self.read_author(author, shelf, trust, bank_time))
             });
         }
         read
     }
 
-    fn read(&self, author: &AuthorId, shelf: &dyn Shelf, trust: &Trust, bank_time: u32) -> Author {
+    fn read_author(
+        &self,
+        author: &AuthorId,
+        shelf: &dyn Shelf,
+        trust: &Trust,
+        bank_time: u32,
+    ) -> Author {
         // Receipts are indexed separately.
         let items = shelf.items(author).into_iter().filter(|bytes| !Item::is_receipt(bytes));
         // Do not expire grants while loading. Only a refresh may, as it also deletes the items.

@@ -23,16 +23,16 @@ impl Slots {
         &self.positions
     }
 
-    fn place(&self, author: &AuthorId) -> (u64, AuthorId) {
+    fn index_key(&self, author: &AuthorId) -> (u64, AuthorId) {
         (self.positions.of(author), *author)
     }
 
     pub(super) fn get(&self, author: &AuthorId) -> Option<&Slot> {
-        self.slots.get(&self.place(author))
+        self.slots.get(&self.index_key(author))
     }
 
     pub(super) fn get_mut(&mut self, author: &AuthorId) -> Option<&mut Slot> {
-        let place = self.place(author);
+        let place = self.index_key(author);
         self.slots.get_mut(&place)
     }
 
@@ -41,12 +41,12 @@ impl Slots {
         author: AuthorId,
         slot: impl FnOnce() -> Slot,
     ) -> &mut Slot {
-        let place = self.place(&author);
+        let place = self.index_key(&author);
         self.slots.entry(place).or_insert_with(slot)
     }
 
     pub(super) fn remove(&mut self, author: &AuthorId) {
-        let place = self.place(author);
+        let place = self.index_key(author);
         self.slots.remove(&place);
     }
 

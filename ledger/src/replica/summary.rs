@@ -85,7 +85,7 @@ impl Replica {
         }
         if freeze.is_some() || proven {
             let held = Evidence { freeze, proven, element: None, grant };
-            let held = held.certified(&self.network(), author, element.is_some());
+            let held = held.with_element(&self.network(), author, element.is_some());
             self.set_evidence(author, Some(held));
         }
         self.set_cached(author, cached);
@@ -103,7 +103,7 @@ impl Replica {
             slot.unload();
         }
         if self.author(&author, shelf).is_some() {
-            self.settle(author);
+            self.reindex_author(author);
         }
     }
 }

@@ -6,7 +6,7 @@
 //! The text form is a URL fragment: `pay=` followed by the base64url of the encoded request and a
 //! four-byte checksum.
 
-use super::{CHECK_BYTES, ParseRequestError, PaymentRequest, REQUEST_VERSION, check};
+use super::{CHECK_BYTES, ParseRequestError, PaymentRequest, REQUEST_VERSION, request_checksum};
 use crate::codec::{self, List, Text};
 use crate::id::{NetworkId, RequestId};
 use crate::limits::{ITEM_BYTES_MAX, MEMO_BYTES_MAX};
@@ -21,7 +21,7 @@ use data_encoding::BASE64URL_NOPAD;
 use thiserror::Error;
 
 /// Prefix of a named request's text form.
-const NAMED: &str = "pay=";
+const NAMED_PREFIX: &str = "pay=";
 const BYTES_MAX: usize = ITEM_BYTES_MAX + 1024;
 
 /// Wire form of a named request. It omits the fields that the embedded grant supplies.
@@ -56,7 +56,7 @@ pub enum ReadRequestError {
     OtherNetwork,
 }
 
-fn first_four(network: &NetworkId) -> [u8; 4] {
+fn network_prefix(network: &NetworkId) -> [u8; 4] {
     let [a, b, c, d, ..] = network.0;
     [a, b, c, d]
 }
@@ -67,7 +67,7 @@ impl PaymentRequest {
     pub fn to_named(&self, grant: &Signed<Grant>) -> Option<String> {
         let sent = WireRequest {
             version: VERSION,
-            network: first_four(&self.network),
+            network: network_prefix(&self.network),
             request: self.request,
             amount: self.amount,
             expires: self.expires,
@@ -75,9 +75,9 @@ impl PaymentRequest {
             grant: List::new(Item::Grant(grant.clone()).encode()).ok()?,
         };
         let mut bytes = codec::encode(&sent);
-        let check = check(&bytes);
+        let check = request_checksum(&bytes);
         bytes.extend_from_slice(&check);
-        let mut text = String::from(NAMED);
+        let mut text = String::from(NAMED_PREFIX);
         BASE64URL_NOPAD.encode_append(&bytes, &mut text);
         Some(text)
     }
@@ -94,18 +94,18 @@ impl PaymentRequest {
 pub fn read(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequestError> {
     let text = text.trim();
     let text = text.rsplit_once('#').map_or(text, |(_, behind)| behind);
-    let Some(code) = text.strip_prefix(NAMED) else {
+    let Some(code) = text.strip_prefix(NAMED_PREFIX) else {
         return Ok(NamedRequest { request: PaymentRequest::parse(text)?, grant: None });
     };
     let bytes = BASE64URL_NOPAD.decode(code.as_bytes()).map_err(|_| ParseRequestError::Damaged)?;
     let split = bytes.len().checked_sub(CHECK_BYTES).ok_or(ParseRequestError::Damaged)?;
     let (record, given) = bytes.split_at(split);
-    if check(record) != given {
+    if request_checksum(record) != given {
         return Err(ParseRequestError::Damaged.into());
     }
     check_version(record).map_err(ParseRequestError::Decode)?;
     let sent: WireRequest = codec::decode(record, BYTES_MAX).map_err(ParseRequestError::Decode)?;
-    if sent.network != first_four(network) {
+    if sent.network != network_prefix(network) {
         return Err(ReadRequestError::OtherNetwork);
     }
     let grant = match Item::decode(network, &sent.grant) {
@@ -139,7 +139,7 @@ mod tests {
     use crate::sign::SecretKey;
 
     #[test]
-    fn it_comes_back_with_its_name_from_any_link_and_notices_damage() {
+    fn named_request_round_trips_and_detects_truncation() {
         let network = NetworkId([1; 32]);
         let mut grant = sample();
         grant.display_name = Some(Text::new("Ravi's Tea").unwrap());
@@ -164,7 +164,7 @@ mod tests {
         assert_eq!(read(&link, &network), Ok(asked.clone()));
         assert_eq!(read(&text, &network), Ok(asked));
         assert_eq!(read(&text, &NetworkId([2; 32])), Err(ReadRequestError::OtherNetwork));
-        for at in NAMED.len()..text.len() {
+        for at in NAMED_PREFIX.len()..text.len() {
             assert!(read(&text[..at], &network).is_err(), "cut at {at}");
         }
         let plain = alloc::format!("https://pay.example/#{}", request.to_uri());

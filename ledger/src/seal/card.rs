@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sealed_card_opens_only_unaltered_under_its_secret() {
+    fn card_decryption_rejects_wrong_secret_and_tampering() {
         let network = NetworkId([1; 32]);
         let [ours, other] = [2, 3].map(|byte| Shared::new([byte; 32]).unwrap());
         let longest = [7; 219 + 1 + crate::limits::NAME_BYTES_MAX];

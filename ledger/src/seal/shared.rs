@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_what_the_two_keys_agree_on() {
+    fn cached_secret_matches_direct_key_agreement() {
         let mut shared = SharedSecrets::new(8);
         for _ in 0..2 {
             for (own, other) in [(1, 2), (2, 1), (1, 3), (3, 2)] {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn it_stays_bounded_and_keeps_what_is_used() {
+    fn cache_is_bounded_and_keeps_recent_secrets() {
         let (own, used) = (secret(1), secret(9).public());
         let mut shared = SharedSecrets::new(4);
         for other in 10..50 {
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_small_order_shares_nothing() {
+    fn small_order_key_is_rejected() {
         let mut shared = SharedSecrets::new(4);
         assert!(shared.agree(&secret(1), &SealingKey([0; 32])).is_err());
         assert!(shared.young.is_empty());

@@ -24,7 +24,7 @@ const ALERT_ITEMS_PER_TURN_MAX: usize = ITEMS_PER_TURN_MAX * 3 / 4;
 /// Approximate size of an alert, in bytes.
 const ALERT_BYTES: usize = 330;
 /// Maximum number of alerts requested per turn. The next session requests the rest.
-const ASKED_MAX: usize = 4 * PER_MESSAGE_MAX;
+const ALERT_REQUESTS_MAX: usize = 4 * PER_MESSAGE_MAX;
 
 /// The alerts that a session has yet to compare or send.
 #[derive(Debug, Default)]
@@ -55,13 +55,13 @@ impl PendingAlerts {
 }
 
 impl Session {
-    pub(super) fn take_alert_ranges(
+    pub(super) fn handle_alert_ranges(
         &mut self,
         buckets: &[Bucket],
         replica: &Replica,
     ) -> Result<(), SyncError> {
         for bucket in buckets {
-            self.look(1 + replica.alerts_in(bucket.range).count() as u64)?;
+            self.charge_work(1 + replica.alerts_in(bucket.range).count() as u64)?;
             let mut differences = Differences::default();
             range::compare(|it| replica.alerts_in(it), &self.keys, bucket, &mut differences);
             differences.ranges.into_iter().for_each(|range| self.alerts.compare(range));
@@ -69,14 +69,14 @@ impl Session {
             for author in held.chain(differences.lacking) {
                 self.alerts.queue(replica, author);
             }
-            let room = ASKED_MAX.saturating_sub(self.head_ask.len());
+            let room = ALERT_REQUESTS_MAX.saturating_sub(self.head_ask.len());
             self.head_ask.extend(differences.differing.iter().map(|(tag, _)| *tag).take(room));
         }
         Ok(())
     }
 
     /// Queues every bank's records and every live alert, for a peer whose head does not decode.
-    pub(super) fn send_all_alerts(&mut self, replica: &Replica) {
+    pub(super) fn queue_all_alerts(&mut self, replica: &Replica) {
         for (_, bank) in all_banks(replica) {
             self.queue_head(replica, &Subject::Bank(bank));
         }
@@ -86,7 +86,7 @@ impl Session {
     }
 
     /// Sends one window of alerts, and returns the number of items sent.
-    pub(super) fn speak_alerts(&mut self, replica: &Replica, outs: &mut Vec<Out>) -> usize {
+    pub(super) fn send_alerts(&mut self, replica: &Replica, outs: &mut Vec<Out>) -> usize {
         // Wait for the peer's bank records: a newer bulletin may expire many of these alerts.
         if self.banks.iter().any(|(is_answer, _)| !is_answer) {
             return 0;
@@ -99,15 +99,20 @@ impl Session {
             let Some((_, author)) = self.alerts.due.pop_first() else { break };
             outs.extend(replica.alert(&author).map(Out::SendItem));
         }
-        self.gained |= outs.len() > before;
+        self.made_progress |= outs.len() > before;
         outs.len() - before
     }
 
-    pub(super) fn speak_alert_ranges(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
+    pub(super) fn send_alert_ranges(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
         let ranges = core::mem::take(&mut self.alerts.ranges);
         let count = |range: &Range| replica.alerts_in(*range).count() as u64;
         self.looks = self.looks.saturating_add(ranges.iter().map(count).sum());
         let bucket = |range| range::bucket(|it| replica.alerts_in(it), &self.keys, range);
-        self.in_messages(ranges.into_iter().map(bucket), Bucket::bytes, outs, Message::AlertRanges);
+        self.send_in_messages(
+            ranges.into_iter().map(bucket),
+            Bucket::bytes,
+            outs,
+            Message::AlertRanges,
+        );
     }
 }

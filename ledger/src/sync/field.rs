@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn agrees_with_wide_arithmetic_and_inverts() {
+    fn field_operations_match_u128_and_invert() {
         let values = [1, 2, 86, 87, 88, 1 << 20, (1 << 39) + 12_345, P - 2, P - 1];
         for a in values {
             assert_eq!(mul(a, inverse(a)), 1);
@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn the_modulus_is_prime() {
+    fn modulus_is_prime() {
         assert!((2..(1u64 << 20) + 1).all(|factor| !P.is_multiple_of(factor)));
     }
 }

@@ -11,7 +11,7 @@ use alloc::collections::BTreeMap;
 
 /// Maximum number of admissible entries accepted per author: a full relay window for each of its
 /// two logs. Any more must be forged, since valid ones would have filled the windows.
-const FITTING_MAX: u32 = 2 * CARRY_WINDOW;
+const ADMISSIBLE_MAX: u32 = 2 * CARRY_WINDOW;
 
 /// Maximum number of entries accepted from authors without a known grant. An honest peer sends the
 /// grant first.
@@ -22,17 +22,17 @@ const AUTHORS_MAX: usize = 1024;
 
 /// Counts the entries that one session has forwarded for verification.
 #[derive(Debug, Default)]
-pub(super) struct Guard {
-    fitting: BTreeMap<AuthorId, u32>,
+pub(super) struct EntryLimiter {
+    admissible: BTreeMap<AuthorId, u32>,
     /// Entries that the author's records do not admit, or that contradict a stored entry.
-    odd: BTreeMap<AuthorId, u32>,
+    suspicious: BTreeMap<AuthorId, u32>,
     uncertified: u32,
 }
 
-impl Guard {
+impl EntryLimiter {
     /// Returns whether to forward an entry for verification, and whether it may reveal a double
     /// spend. Entries that are already stored always pass, since they need no verification.
-    pub(super) fn passes(
+    pub(super) fn check_entry(
         &mut self,
         entry: &Entry,
         replica: &Replica,
@@ -60,9 +60,9 @@ impl Guard {
         };
         let fits = carried && author.contradicted_by(&claim).is_none();
         let (counts, max) = match fits {
-            true => (&mut self.fitting, FITTING_MAX),
+            true => (&mut self.admissible, ADMISSIBLE_MAX),
             // A low limit keeps a double spender from forcing many signature checks.
-            false => (&mut self.odd, PROVEN_VERIFICATIONS_PER_SESSION_MAX),
+            false => (&mut self.suspicious, PROVEN_VERIFICATIONS_PER_SESSION_MAX),
         };
         if counts.len() >= AUTHORS_MAX && !counts.contains_key(&id) {
             if !fits {
@@ -76,6 +76,6 @@ impl Guard {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        2 * (self.fitting.len() + self.odd.len()) * size_of::<(AuthorId, u32)>()
+        2 * (self.admissible.len() + self.suspicious.len()) * size_of::<(AuthorId, u32)>()
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn bank_vector(replica: &Replica, keys: &Keys, bank: BankNumber) -> B
 }
 
 /// Appends to `due` the bank records that the peer's inventory lacks.
-pub(super) fn bank_lacks(
+pub(super) fn queue_missing_bank_records(
     replica: &Replica,
     keys: &Keys,
     theirs: &BankVector,
@@ -101,7 +101,7 @@ impl Serials {
 }
 
 /// Returns the local inventory of an author's records and entries.
-pub(super) fn held(author: &Author, keys: &Keys) -> AuthorInventory {
+pub(super) fn author_inventory(author: &Author, keys: &Keys) -> AuthorInventory {
     let entries = author.carried();
     let run = |class| {
         let of_class = entries.iter().filter(|claim| claim.kind.class() == class);
@@ -119,25 +119,25 @@ pub(super) fn held(author: &Author, keys: &Keys) -> AuthorInventory {
 }
 
 /// Appends all of an author's items to `due`, for a peer that has none.
-pub(super) fn all(author: &Author, id: AuthorId, own: bool, due: &mut Vec<QueuedItem>) {
+pub(super) fn queue_all_items(author: &Author, id: AuthorId, own: bool, due: &mut Vec<QueuedItem>) {
     let proven = author.proof().is_some();
-    records(author, id, own, proven || author.freeze().is_some(), |_| true, due);
-    due.extend(author.checkpoint().map(|_| checkpoint(id, own)));
+    queue_grants(author, id, own, proven || author.freeze().is_some(), |_| true, due);
+    due.extend(author.checkpoint().map(|_| queued_checkpoint(id, own)));
     due.extend(author.freeze().map(|_| (Rank::Evidence, 0, Key::Freeze(id))));
     due.extend(author.proof().map(|_| (Rank::Evidence, 1, Key::Proof(id))));
-    due.extend(author.carried().iter().map(|claim| entry(claim, id, own)));
+    due.extend(author.carried().iter().map(|claim| queued_entry(claim, id, own)));
 }
 
-fn entry(claim: &Claim, id: AuthorId, own: bool) -> QueuedItem {
+fn queued_entry(claim: &Claim, id: AuthorId, own: bool) -> QueuedItem {
     let rank = if own { Rank::OwnEntry } else { Rank::Entry };
     (rank, claim.sequence(), Key::Entry(id, claim.id))
 }
 
-fn checkpoint(id: AuthorId, own: bool) -> QueuedItem {
+fn queued_checkpoint(id: AuthorId, own: bool) -> QueuedItem {
     (if own { Rank::OwnCheckpoint } else { Rank::Checkpoint }, 0, Key::Checkpoint(id))
 }
 
-fn records(
+fn queue_grants(
     author: &Author,
     id: AuthorId,
     own: bool,
@@ -163,7 +163,7 @@ pub(super) struct VectorDiff {
     /// Items to request from the peer.
     pub(super) want: Want,
     /// Whether the peer has a newer checkpoint, which must arrive before entries are compared.
-    pub(super) later: bool,
+    pub(super) awaits_checkpoint: bool,
 }
 
 /// Compares the peer's inventory of an author with the local state.
@@ -176,7 +176,7 @@ pub(super) fn compare(
     own: bool,
 ) -> VectorDiff {
     let mut compared = VectorDiff::default();
-    let ours = held(author, keys);
+    let ours = author_inventory(author, keys);
     compare_records(author, id, &ours, theirs, own, &mut compared);
     if theirs.proven || ours.proven {
         return compared; // A proven double spender's entries sync through the cache.
@@ -194,9 +194,9 @@ pub(super) fn compare(
     // The peer's runs already exclude entries that its newer checkpoint has decided.
     compared.want.money = wanted(Class::Money, decided);
     compared.want.documents = wanted(Class::Document, 0);
-    compared.later = version(theirs) > version(&ours);
-    if !compared.later {
-        entries(author, id, keys, theirs, own, &mut compared.due);
+    compared.awaits_checkpoint = checkpoint_version(theirs) > checkpoint_version(&ours);
+    if !compared.awaits_checkpoint {
+        queue_missing_entries(author, id, keys, theirs, own, &mut compared.due);
     }
     compared
 }
@@ -220,18 +220,18 @@ fn compare_records(
         want.serials = theirs.serials.bitmap & !held.fold(0, |held, bit| held | bit);
         want.enrolment = theirs.serials.enrolled && !ours.serials.enrolled;
         let before = due.len();
-        records(author, id, own, barred, |serial| theirs.serials.lacks(serial), due);
+        queue_grants(author, id, own, barred, |serial| theirs.serials.lacks(serial), due);
         // The grants differ but the serials do not: the bank signed two grants with one serial, or
         // left gaps too wide for the bitmap. Exchange all and let the merge rule decide.
         if due.len() == before && want.serials == 0 && !want.enrolment {
-            records(author, id, own, barred, |_| true, due);
+            queue_grants(author, id, own, barred, |_| true, due);
             want.grants = true;
         }
     }
     // If the versions are equal but the tags differ, both sides send their checkpoint.
     if ours.checkpoint != theirs.checkpoint {
-        let (mine, other) = (version(ours), version(theirs));
-        due.extend((mine >= other && mine.is_some()).then_some(checkpoint(id, own)));
+        let (mine, other) = (checkpoint_version(ours), checkpoint_version(theirs));
+        due.extend((mine >= other && mine.is_some()).then_some(queued_checkpoint(id, own)));
         want.checkpoint = other >= mine && other.is_some();
     }
     if ours.freeze != theirs.freeze {
@@ -241,12 +241,12 @@ fn compare_records(
 }
 
 /// Returns the certificate and number of an inventory's checkpoint.
-pub(super) fn version(held: &AuthorInventory) -> Option<(u16, u32)> {
+pub(super) fn checkpoint_version(held: &AuthorInventory) -> Option<(u16, u32)> {
     held.checkpoint.map(|(certificate, number, _)| (certificate, number))
 }
 
 /// Appends to `due` the core entries that the peer lacks.
-pub(super) fn entries(
+pub(super) fn queue_missing_entries(
     author: &Author,
     id: AuthorId,
     keys: &Keys,
@@ -266,7 +266,7 @@ pub(super) fn entries(
             .filter(|run| run.holds(sequence))
             .is_some_and(|run| run.tag(sequence).is_none_or(|tag| tag == keys.tag(&claim.id)));
         if !same {
-            due.push(entry(claim, id, own));
+            due.push(queued_entry(claim, id, own));
         }
     }
 }
@@ -288,11 +288,11 @@ pub(super) fn want_all(theirs: &AuthorInventory, index: u16) -> Want {
 }
 
 /// Appends to `due` the items that the peer requested.
-pub(super) fn wanted(
+pub(super) fn queue_wanted_items(
     author: &Author,
     id: AuthorId,
     want: &Want,
-    told: &SentVector,
+    sent: &SentVector,
     own: bool,
     due: &mut Vec<QueuedItem>,
 ) {
@@ -300,22 +300,22 @@ pub(super) fn wanted(
     let asked = |serial: Serial| match serial {
         _ if want.grants => true,
         Serial::ENROLMENT => want.enrolment,
-        _ => told.serials.bit(serial).is_some_and(|bit| want.serials & bit != 0),
+        _ => sent.serials.bit(serial).is_some_and(|bit| want.serials & bit != 0),
     };
-    records(author, id, own, barred, asked, due);
-    due.extend(author.checkpoint().filter(|_| want.checkpoint).map(|_| checkpoint(id, own)));
+    queue_grants(author, id, own, barred, asked, due);
+    due.extend(author.checkpoint().filter(|_| want.checkpoint).map(|_| queued_checkpoint(id, own)));
     let freeze = author.freeze().filter(|_| want.freeze);
     due.extend(freeze.map(|_| (Rank::Evidence, 0, Key::Freeze(id))));
     let proof = author.proof().filter(|_| want.proof);
     due.extend(proof.map(|_| (Rank::Evidence, 1, Key::Proof(id))));
     for claim in &author.carried() {
         let (bits, base) = match claim.kind.class() {
-            Class::Money => (want.money, told.money),
-            Class::Document => (want.documents, told.documents),
+            Class::Money => (want.money, sent.money),
+            Class::Document => (want.documents, sent.documents),
         };
         let bit = claim.sequence().checked_sub(base).filter(|bit| *bit < 64);
         if bit.is_some_and(|bit| bits >> bit & 1 == 1) {
-            due.push(entry(claim, id, own));
+            due.push(queued_entry(claim, id, own));
         }
     }
 }

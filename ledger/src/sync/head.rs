@@ -2,7 +2,7 @@
 //! separately from, the authors' have-vectors.
 
 use super::Session;
-use super::have::{Rank, bank_lacks};
+use super::have::{Rank, queue_missing_bank_records};
 use super::message::BankVector;
 use super::terms::HeadMode;
 use crate::codec::List;
@@ -40,15 +40,20 @@ impl Session {
             Subject::Bank(bank) => {
                 let nothing = BankVector { bank, certificates: List::default(), bulletin: None };
                 let mut due = Vec::new();
-                bank_lacks(replica, &self.keys, &nothing, &mut due);
-                self.add_due(due);
+                queue_missing_bank_records(replica, &self.keys, &nothing, &mut due);
+                self.queue_items(due);
             }
         }
     }
 
     /// Queues a bank's records, or an author's freeze and proof, as the session's head mode
     /// requires.
-    pub(super) fn send_head(&mut self, replica: &Replica, shelf: &dyn Shelf, subject: &Subject) {
+    pub(super) fn queue_head_subject(
+        &mut self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        subject: &Subject,
+    ) {
         match *subject {
             Subject::Author(author) if self.head_mode() == HeadMode::Evidence => {
                 self.queue_evidence(replica, shelf, author);
@@ -67,11 +72,11 @@ impl Session {
             .collect();
         due.extend(author.freeze().map(|_| (Rank::Evidence, 0, Key::Freeze(id))));
         due.extend(author.proof().map(|_| (Rank::Evidence, 1, Key::Proof(id))));
-        self.add_due(due);
+        self.queue_items(due);
     }
 
     /// Queues the subjects that the peer requested by tag. Returns the number of subjects examined.
-    pub(super) fn take_head_ask(
+    pub(super) fn handle_head_ask(
         &mut self,
         tags: &BTreeSet<u64>,
         replica: &Replica,
@@ -84,7 +89,7 @@ impl Session {
         }
         for subject in &subjects {
             if tags.contains(&self.keys.subject(subject)) {
-                self.send_head(replica, shelf, subject);
+                self.queue_head_subject(replica, shelf, subject);
             }
         }
         subjects.len() as u64

@@ -1,6 +1,6 @@
 //! Handlers for incoming sync messages.
 
-use super::have::{self, bank_lacks};
+use super::have::{self, queue_missing_bank_records};
 use super::message::{Banks, Bucket, Estimate, Message, OPEN_FORCE, Stream};
 use super::offer::OUTSIDE_BITS;
 use super::range::{self, Differences};
@@ -9,7 +9,7 @@ use super::symbols::{Difference, Element, Symbol, sum};
 use super::terms::HeadMode;
 use super::vector::{Run, Vector, Want};
 use super::{
-    AUTHORS_KEPT_MAX, EVIDENCE_SENT_MAX, MESSAGES_PER_TURN_MAX, Out, SUSPECTS_MAX,
+    EVIDENCE_SENT_MAX, MESSAGES_PER_TURN_MAX, Out, QUEUED_AUTHORS_MAX, SUSPECTS_MAX,
     SYMBOLS_PER_TURN_MAX, Session, Stage, SyncError, VECTORS_PER_TURN_MAX, Work,
 };
 use crate::id::AuthorId;
@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 const LIVE_HEAD_SYMBOLS_MAX: usize = 512;
 
 impl Session {
-    pub(super) fn hear(
+    pub(super) fn handle_message(
         &mut self,
         message: Message,
         replica: &Replica,
@@ -37,17 +37,17 @@ impl Session {
             }
         }
         match (self.stage, message) {
-            (_, Message::Item(item)) => return Ok(self.received(item, replica, shelf)),
+            (_, Message::Item(item)) => return Ok(self.handle_item(item, replica, shelf)),
             (Stage::Waiting, Message::Open(values)) => {
                 return Ok(self.answer_opening(false, values, replica, shelf));
             }
             (Stage::Waiting, Message::OpenMore(flags, values)) => {
-                self.take_flags(flags, replica);
+                self.handle_flags(flags, replica);
                 self.stage = Stage::Opened { force: flags & OPEN_FORCE != 0, values };
             }
             (Stage::Running, Message::Equal(value)) if self.initiator && self.turns == 0 => {
                 self.stage = Stage::Done;
-                return Ok(alloc::vec![Out::Done { in_sync: self.agrees(replica, value) }]);
+                return Ok(alloc::vec![Out::Done { in_sync: self.digest_matches(replica, value) }]);
             }
             (Stage::Waiting | Stage::Done, _) => return Err(SyncError::NotDue),
             (Stage::Opened { .. }, Message::Scope(range)) => self.peer_scope = range,
@@ -55,62 +55,62 @@ impl Session {
                 self.peer_scope = range;
             }
             (_, Message::Flags(flags)) if self.initiator && self.turns == 0 => {
-                self.take_flags(flags, replica);
+                self.handle_flags(flags, replica);
             }
-            (_, Message::Turn(turn)) => return self.take_turn(turn, replica, shelf),
+            (_, Message::Turn(turn)) => return self.handle_turn(turn, replica, shelf),
             (_, Message::Symbols(stream, start, symbols)) => {
-                self.take_symbols(stream, usize::from(start), symbols, replica, shelf)?;
+                self.handle_symbols(stream, usize::from(start), symbols, replica, shelf)?;
             }
-            (Stage::Running, message) => self.take(message, replica, shelf)?,
+            (Stage::Running, message) => self.handle_reconciliation(message, replica, shelf)?,
             _ => return Err(SyncError::NotDue),
         }
         Ok(Vec::new())
     }
 
-    fn take(
+    fn handle_reconciliation(
         &mut self,
         message: Message,
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Result<(), SyncError> {
         match message {
-            Message::Have(range, vectors) => self.take_vectors(range, vectors, replica, shelf)?,
-            Message::Wants(wants) => self.take_wants(&wants),
+            Message::Have(range, vectors) => self.handle_vectors(range, vectors, replica, shelf)?,
+            Message::Wants(wants) => self.handle_wants(&wants),
             Message::More(stream, next, estimate) => {
                 let estimate = estimate.map(|estimate| *estimate);
-                self.take_more(stream, usize::from(next), estimate, replica, shelf)?;
+                self.handle_more(stream, usize::from(next), estimate, replica, shelf)?;
             }
-            Message::Ranges(buckets) => self.take_ranges(&buckets, replica)?,
+            Message::Ranges(buckets) => self.handle_ranges(&buckets, replica)?,
             Message::AlertRanges(buckets) if self.head_mode() == HeadMode::Alerts => {
-                self.take_alert_ranges(&buckets, replica)?;
+                self.handle_alert_ranges(&buckets, replica)?;
             }
-            Message::Banks(banks) => self.take_banks(&banks, replica),
+            Message::Banks(banks) => self.handle_banks(&banks, replica),
             Message::HeadAsk(tags) => {
-                let looks = self.take_head_ask(&tags.into_iter().collect(), replica, shelf);
-                self.look(looks)?;
+                let looks = self.handle_head_ask(&tags.into_iter().collect(), replica, shelf);
+                self.charge_work(looks)?;
             }
             // A filtered peer is treated as if the local cache were empty.
             Message::Cache(tags) if self.filter().is_some() => self.ask_for_cached(tags.iter()),
             Message::CacheAsk(_) if self.filter().is_some() => {}
             Message::Cache(tags) => {
-                self.look(replica.cached_len() as u64)?;
-                self.take_cache(&tags, replica);
+                self.charge_work(replica.cached_len() as u64)?;
+                self.handle_cache_offer(&tags, replica);
             }
             Message::CacheAsk(tags) => {
-                self.look(replica.cached_len() as u64)?;
-                self.give_cache(&tags, replica, shelf)?;
+                self.charge_work(replica.cached_len() as u64)?;
+                self.handle_cache_ask(&tags, replica, shelf)?;
             }
             _ => return Err(SyncError::NotDue),
         }
         Ok(())
     }
 
-    fn received(&mut self, item: Vec<u8>, replica: &Replica, shelf: &dyn Shelf) -> Vec<Out> {
-        self.gained = true;
+    fn handle_item(&mut self, item: Vec<u8>, replica: &Replica, shelf: &dyn Shelf) -> Vec<Out> {
+        self.made_progress = true;
         let passes = match Item::decode(&replica.network(), &item) {
             Ok(Item::Entry(entry)) => {
-                let (passes, odd) = self.guard.passes(&entry, replica, shelf);
-                if odd && passes && self.suspects.len() < SUSPECTS_MAX {
+                let (passes, is_suspicious) = self.guard.check_entry(&entry, replica, shelf);
+                if is_suspicious && passes && self.suspects.len() < SUSPECTS_MAX {
                     self.suspects.insert(entry.header().author);
                 }
                 passes
@@ -121,8 +121,8 @@ impl Session {
                 true
             }
             Ok(Item::Checkpoint(record)) => {
-                if self.later.contains_key(&record.author) {
-                    self.arrived.insert(record.author);
+                if self.awaiting_checkpoint.contains_key(&record.author) {
+                    self.checkpoints_received.insert(record.author);
                 }
                 true
             }
@@ -132,12 +132,12 @@ impl Session {
     }
 
     /// Charges `looks` units of work to the session, and fails if that exceeds its budget.
-    pub(super) fn look(&mut self, looks: u64) -> Result<(), SyncError> {
+    pub(super) fn charge_work(&mut self, looks: u64) -> Result<(), SyncError> {
         self.looks = self.looks.saturating_add(looks);
         if self.looks > self.config.looks_max { Err(SyncError::TooManyLooks) } else { Ok(()) }
     }
 
-    fn take_symbols(
+    fn handle_symbols(
         &mut self,
         stream: Stream,
         start: usize,
@@ -145,8 +145,8 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Result<(), SyncError> {
-        self.symbols_heard += symbols.len();
-        if self.symbols_heard > SYMBOLS_PER_TURN_MAX {
+        self.symbols_received += symbols.len();
+        if self.symbols_received > SYMBOLS_PER_TURN_MAX {
             return Err(SyncError::TooManySymbols);
         }
         let whole = self.whole(replica);
@@ -154,7 +154,7 @@ impl Session {
             if whole.and_then(|whole| whole.and(&range)) != Some(range) {
                 return Ok(()); // The peer sent these before it received our scope.
             }
-            self.core_heard = true;
+            self.core_symbols_received = true;
         } else if self.head_mode() == HeadMode::Live && self.terms.has_sent_alerts {
             self.has_head_differed = true;
             self.banks.extend(super::all_banks(replica));
@@ -163,30 +163,30 @@ impl Session {
         let whole = whole.unwrap_or_default();
         let mut looks = 0;
         let mut receiver = core::mem::take(&mut self.receiver);
-        let told = receiver.take(whole, stream, start, symbols, |count| {
+        let outcome = receiver.receive_symbols(whole, stream, start, symbols, |count| {
             let (ours, looked) = self.stream_symbols(replica, stream, count);
             // Each message decodes the whole stream again, so charge for all its symbols.
             looks += looked + count as u64;
             ours
         });
         self.receiver = receiver;
-        self.look(looks)?;
-        match told {
+        self.charge_work(looks)?;
+        match outcome {
             Heard::Nothing | Heard::More => Ok(()),
             Heard::TooMuch => {
                 self.fall_back(stream, replica);
                 Ok(())
             }
             Heard::All(found) => {
-                self.look(looks)?;
-                self.differ(stream, &found, replica, shelf);
+                self.charge_work(looks)?;
+                self.handle_differences(stream, &found, replica, shelf);
                 Ok(())
             }
         }
     }
 
     /// Queues have-vectors, items or requests for the subjects that the decoded symbols identify.
-    fn differ(
+    fn handle_differences(
         &mut self,
         stream: Stream,
         found: &[Difference],
@@ -199,7 +199,7 @@ impl Session {
             return;
         }
         // Whether the peer holds the subject, or `None` if the decoded state tag is invalid.
-        let theirs = |delta: i64, ours: u32| match u32::try_from(delta + i64::from(ours)) {
+        let peer_holds = |delta: i64, ours: u32| match u32::try_from(delta + i64::from(ours)) {
             Ok(0) => Some(false),
             Ok(_) => Some(true),
             Err(_) => None,
@@ -207,33 +207,34 @@ impl Session {
         match stream {
             Stream::Core(range) => {
                 let mut ours = Vec::new();
-                for (_, id, element) in self.shown_in(replica, range) {
+                for (_, id, element) in self.visible_in(replica, range) {
                     if let Some(delta) = found.remove(&self.keys.author(id)) {
-                        ours.push((*id, theirs(delta, self.keys.state(element))));
+                        ours.push((*id, peer_holds(delta, self.keys.state(element))));
                     }
                 }
                 for (id, held) in ours {
                     match held {
-                        Some(true) => self.ask(range, self.keys.author(&id), Some(id)),
+                        Some(true) => self.queue_vector(range, self.keys.author(&id), Some(id)),
                         Some(false) => self.add_work(Work::All(id), id),
                         None => {}
                     }
                 }
                 let foreign =
-                    found.into_iter().filter(|(_, delta)| theirs(*delta, 0) == Some(true));
-                foreign.for_each(|(author, _)| self.ask(range, author, None));
+                    found.into_iter().filter(|(_, delta)| peer_holds(*delta, 0) == Some(true));
+                foreign.for_each(|(author, _)| self.queue_vector(range, author, None));
             }
             Stream::Head => {
                 for (subject, element) in self.head(replica) {
                     let Element { author, state } = self.keys.element(&subject, &element);
-                    let Some(held) = found.remove(&author).and_then(|delta| theirs(delta, state))
+                    let Some(held) =
+                        found.remove(&author).and_then(|delta| peer_holds(delta, state))
                     else {
                         continue;
                     };
                     match subject {
                         Subject::Bank(bank) if held => drop(self.banks.insert((false, bank))),
                         _ => {
-                            self.send_head(replica, shelf, &subject);
+                            self.queue_head_subject(replica, shelf, &subject);
                             self.head_ask.extend(held.then_some(author));
                         }
                     }
@@ -244,13 +245,13 @@ impl Session {
         }
     }
 
-    pub(super) fn ask(&mut self, range: Range, author: u64, id: Option<AuthorId>) {
-        if self.asks.len() < AUTHORS_KEPT_MAX {
-            self.asks.push_back((range, author, id));
+    pub(super) fn queue_vector(&mut self, range: Range, author: u64, id: Option<AuthorId>) {
+        if self.pending_vectors.len() < QUEUED_AUTHORS_MAX {
+            self.pending_vectors.push_back((range, author, id));
         }
     }
 
-    fn take_more(
+    fn handle_more(
         &mut self,
         stream: Stream,
         next: usize,
@@ -260,15 +261,15 @@ impl Session {
     ) -> Result<(), SyncError> {
         let is_live_head = stream == Stream::Head && self.head_mode() == HeadMode::Live;
         if is_live_head && next >= LIVE_HEAD_SYMBOLS_MAX {
-            self.send_all_alerts(replica);
-            return self.look(replica.alerts_len() as u64);
+            self.queue_all_alerts(replica);
+            return self.charge_work(replica.alerts_len() as u64);
         }
         let whole = self.whole(replica).filter(|whole| stream == Stream::Core(*whole));
         let Some((whole, Estimate { sketch, own })) = whole.zip(estimate) else {
-            self.sender.go_on(stream, next, 0);
+            self.sender.extend_stream(stream, next, 0);
             return Ok(());
         };
-        self.look(self.shown_in(replica, whole).count() as u64)?;
+        self.charge_work(self.visible_in(replica, whole).count() as u64)?;
         let ours = self.sketch(replica, whole);
         let differ = super::sketch::estimate(&ours, &sketch);
         let theirs = own.into_iter().map(|place| u64::from(place) << 48);
@@ -278,7 +279,7 @@ impl Session {
     }
 
     pub(super) fn sketch(&self, replica: &Replica, whole: Range) -> super::sketch::Sketch {
-        super::sketch::sketch(self.shown_in(replica, whole).map(|(_, id, element)| Element {
+        super::sketch::sketch(self.visible_in(replica, whole).map(|(_, id, element)| Element {
             author: self.keys.author(id),
             state: self.keys.state(element),
         }))
@@ -293,7 +294,7 @@ impl Session {
         own.map(|id| replica.positions().of(id)).collect()
     }
 
-    fn take_vectors(
+    fn handle_vectors(
         &mut self,
         range: Range,
         vectors: Vec<Vector>,
@@ -302,9 +303,9 @@ impl Session {
     ) -> Result<(), SyncError> {
         let mut by_tag: BTreeMap<u64, (u16, Vector)> = BTreeMap::new();
         for vector in vectors {
-            let index = self.heard;
-            self.heard = self.heard.saturating_add(1);
-            if usize::from(self.heard) <= VECTORS_PER_TURN_MAX {
+            let index = self.vectors_received;
+            self.vectors_received = self.vectors_received.saturating_add(1);
+            if usize::from(self.vectors_received) <= VECTORS_PER_TURN_MAX {
                 by_tag.insert(vector.author, (index, vector));
             }
         }
@@ -342,8 +343,8 @@ impl Session {
             if !want.is_empty() {
                 self.wants.push(want);
             }
-            if compared.later && self.later.len() < VECTORS_PER_TURN_MAX {
-                self.later.insert(*id, theirs.clone());
+            if compared.awaits_checkpoint && self.awaiting_checkpoint.len() < VECTORS_PER_TURN_MAX {
+                self.awaiting_checkpoint.insert(*id, theirs.clone());
             }
             if !compared.due.is_empty() {
                 self.add_work(Work::Lacking(*id, theirs), *id);
@@ -355,20 +356,20 @@ impl Session {
                 self.wants.extend(vector.held.map(|theirs| have::want_all(&theirs, index)));
             }
         }
-        self.look(looks)
+        self.charge_work(looks)
     }
 
-    fn take_wants(&mut self, wants: &[Want]) {
+    fn handle_wants(&mut self, wants: &[Want]) {
         for want in wants {
             // Serve at most one request per vector.
-            let told = self.told.get_mut(usize::from(want.index)).and_then(Option::take);
-            if let Some(told) = told {
+            let sent = self.sent_vectors.get_mut(usize::from(want.index)).and_then(Option::take);
+            if let Some(told) = sent {
                 self.add_work(Work::Wanted(*want, told), told.author);
             }
         }
     }
 
-    fn take_ranges(&mut self, buckets: &[Bucket], replica: &Replica) -> Result<(), SyncError> {
+    fn handle_ranges(&mut self, buckets: &[Bucket], replica: &Replica) -> Result<(), SyncError> {
         for bucket in buckets {
             let range = bucket.range;
             // Require ascending, disjoint ranges, so that no author is scanned twice in a turn.
@@ -376,27 +377,27 @@ impl Session {
                 continue;
             }
             self.ranges_from = range.last().checked_add(1);
-            self.look(self.shown_in(replica, range).count() as u64)?;
+            self.charge_work(self.visible_in(replica, range).count() as u64)?;
             let mut differences = Differences::default();
-            range::compare(|it| self.shown_in(replica, it), &self.keys, bucket, &mut differences);
-            differences.ranges.into_iter().for_each(|range| self.compare_later(range));
+            range::compare(|it| self.visible_in(replica, it), &self.keys, bucket, &mut differences);
+            differences.ranges.into_iter().for_each(|range| self.queue_range(range));
             for (author, id) in differences.differing {
-                self.ask(range, author, id);
+                self.queue_vector(range, author, id);
             }
             differences.lacking.into_iter().for_each(|id| self.add_work(Work::All(id), id));
         }
         Ok(())
     }
 
-    fn take_banks(&mut self, banks: &Banks, replica: &Replica) {
+    fn handle_banks(&mut self, banks: &Banks, replica: &Replica) {
         let mut due = Vec::new();
         for theirs in banks.banks.iter() {
-            bank_lacks(replica, &self.keys, theirs, &mut due);
+            queue_missing_bank_records(replica, &self.keys, theirs, &mut due);
             if !banks.answer && replica.trust().network().bank(theirs.bank).is_some() {
                 self.banks.insert((true, theirs.bank));
             }
         }
-        self.add_due(due);
+        self.queue_items(due);
     }
 
     /// Returns the first `count` local symbols of a stream, and the number of subjects examined.
@@ -409,7 +410,7 @@ impl Session {
         let (mut symbols, mut looks) = (alloc::vec![Symbol::default(); count], 0);
         match stream {
             Stream::Core(range) => {
-                let elements = self.shown_in(replica, range).map(|(_, id, element)| {
+                let elements = self.visible_in(replica, range).map(|(_, id, element)| {
                     looks += 1;
                     Element { author: self.keys.author(id), state: self.keys.state(element) }
                 });

@@ -32,12 +32,12 @@ impl Keys {
 
     /// Returns the session's short id for a bank or author, in `1..P`.
     pub(super) fn subject(&self, subject: &Subject) -> u64 {
-        1 + wide(&self.short, &key::subject_bytes(subject)) % (P - 1)
+        1 + keyed_hash_u64(&self.short, &key::subject_bytes(subject)) % (P - 1)
     }
 
     /// Returns the session's short id for an author, in `1..P`.
     pub(super) fn author(&self, author: &AuthorId) -> u64 {
-        1 + wide(&self.short, &author.to_bytes()) % (P - 1)
+        1 + keyed_hash_u64(&self.short, &author.to_bytes()) % (P - 1)
     }
 
     /// Maps a subject and its state hash to the pair of tags that coded symbols sum.
@@ -55,7 +55,7 @@ impl Keys {
     }
 
     pub(super) fn wide_tag(&self, id: &Hash) -> u64 {
-        wide(&self.tag, &id.0)
+        keyed_hash_u64(&self.tag, &id.0)
     }
 
     pub(super) fn tag(&self, id: &Hash) -> u32 {
@@ -73,7 +73,7 @@ impl Keys {
     }
 }
 
-fn wide(key: &[u8; 32], bytes: &[u8]) -> u64 {
+fn keyed_hash_u64(key: &[u8; 32], bytes: &[u8]) -> u64 {
     let hash = blake3::keyed_hash(key, bytes);
     u64::from_le_bytes(core::array::from_fn(|at| hash.as_bytes()[at]))
 }

@@ -24,23 +24,25 @@ impl Session {
             Work::All(_) | Work::Wanted(..) => 0,
             Work::Lacking(_, held) | Work::Entries(_, held) => run(held),
         };
-        let later = self.later.values().map(run).sum::<usize>();
+        let later = self.awaiting_checkpoint.values().map(run).sum::<usize>();
         size_of::<Self>()
             + self.sender.bytes()
             + self.receiver.bytes()
             + self.guard.bytes()
             + self.alerts.bytes()
             + tree::<Range>(self.ranges.len())
-            + self.asks.capacity() * size_of::<(Range, u64, Option<AuthorId>)>()
-            + self.told.capacity() * size_of::<Option<SentVector>>()
+            + self.pending_vectors.capacity() * size_of::<(Range, u64, Option<AuthorId>)>()
+            + self.sent_vectors.capacity() * size_of::<Option<SentVector>>()
             + self.wants.capacity() * size_of::<Want>()
             + self.work.capacity() * size_of::<Work>()
             + self.work.iter().map(tags).sum::<usize>()
-            + tree::<(AuthorId, AuthorInventory)>(self.later.len())
+            + tree::<(AuthorId, AuthorInventory)>(self.awaiting_checkpoint.len())
             + later
             + tree::<QueuedItem>(self.due.len())
             + tree::<Key>(self.evidence_sent.len())
-            + tree::<AuthorId>(self.suspects.len() + self.arrived.len() + self.config.own.len())
+            + tree::<AuthorId>(
+                self.suspects.len() + self.checkpoints_received.len() + self.config.own.len(),
+            )
             + tree::<(bool, BankNumber)>(self.banks.len())
             + (self.head_ask.capacity() + self.cache_ask.capacity()) * 8
             + tree::<Key>(self.config.offered.len() + self.offers.as_ref().map_or(0, Offers::len))

@@ -5,7 +5,7 @@ use super::Out;
 use super::sketch::{SKETCH_BYTES, Sketch};
 use super::symbols::{STREAM_SYMBOLS_MAX, Symbol};
 use super::vector::{Vector, Want};
-use super::wire::{Reader, put_author, put_range};
+use super::wire::{Reader, encode_author_tag, encode_range};
 use crate::codec::{self, DecodeError, List};
 use crate::id::BankNumber;
 use crate::limits::CERTIFICATES_PER_BANK_MAX;
@@ -181,28 +181,28 @@ impl Message {
         }
         match (tag, rest) {
             (11, [ALERT_SYNC, rest @ ..]) => {
-                return Reader(rest).rest(take_bucket).map(Message::AlertRanges);
+                return Reader(rest).rest(decode_bucket).map(Message::AlertRanges);
             }
             (14, [ALERT_SYNC, flags]) => return Ok(Message::Flags(*flags)),
             _ => {}
         }
         let mut reader = Reader(rest);
         Ok(match tag {
-            1 => Message::Open(take_values(reader)?),
-            2 => Message::OpenMore(reader.u8()?, take_values(reader)?),
-            3 => Message::Have(reader.range()?, reader.rest(Vector::take)?),
+            1 => Message::Open(decode_digests(reader)?),
+            2 => Message::OpenMore(reader.u8()?, decode_digests(reader)?),
+            3 => Message::Have(reader.range()?, reader.rest(Vector::decode_from)?),
             4 => Message::Turn(codec::decode(rest, max)?),
             &TAG_ITEM => Message::Item(rest.to_vec()),
-            6 => take_symbols(reader)?,
-            7 => take_more(reader)?,
+            6 => decode_symbols(reader)?,
+            7 => decode_more(reader)?,
             8 => Message::Cache(codec::decode(rest, max)?),
             9 => Message::CacheAsk(codec::decode(rest, max)?),
-            10 => Message::Wants(reader.rest(Want::take)?),
-            11 => Message::Ranges(reader.rest(take_bucket)?),
+            10 => Message::Wants(reader.rest(Want::decode_from)?),
+            11 => Message::Ranges(reader.rest(decode_bucket)?),
             12 => Message::Banks(codec::decode(rest, max)?),
             13 => Message::HeadAsk(reader.rest(Reader::author)?),
-            14 => take_scope(reader)?,
-            15 => take_equal(reader)?,
+            14 => decode_scope(reader)?,
+            15 => decode_equal(reader)?,
             other => return Err(DecodeError::Tag(*other)),
         })
     }
@@ -210,24 +210,24 @@ impl Message {
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = alloc::vec![self.tag()];
         match self {
-            Message::Open(values) => put_values(values, &mut bytes),
+            Message::Open(values) => encode_digests(values, &mut bytes),
             Message::OpenMore(flags, values) => {
                 bytes.push(*flags);
-                put_values(values, &mut bytes);
+                encode_digests(values, &mut bytes);
             }
             Message::Have(range, vectors) => {
-                put_range(range, &mut bytes);
-                vectors.iter().for_each(|vector| vector.put(&mut bytes));
+                encode_range(range, &mut bytes);
+                vectors.iter().for_each(|vector| vector.encode_to(&mut bytes));
             }
             Message::Turn(turn) => bytes.extend(codec::encode(turn)),
             Message::Item(item) => bytes.extend_from_slice(item),
             Message::Symbols(stream, start, symbols) => {
-                put_stream(stream, &mut bytes);
+                encode_stream(stream, &mut bytes);
                 bytes.extend_from_slice(&start.to_le_bytes());
                 symbols.iter().for_each(|symbol| bytes.extend_from_slice(&symbol.to_bytes()));
             }
             Message::More(stream, next, estimate) => {
-                put_stream(stream, &mut bytes);
+                encode_stream(stream, &mut bytes);
                 bytes.extend_from_slice(&next.to_le_bytes());
                 if let Some(estimate) = estimate {
                     let Estimate { sketch, own } = &**estimate;
@@ -236,18 +236,20 @@ impl Message {
                 }
             }
             Message::Cache(tags) | Message::CacheAsk(tags) => bytes.extend(codec::encode(tags)),
-            Message::Wants(wants) => wants.iter().for_each(|want| want.put(&mut bytes)),
+            Message::Wants(wants) => wants.iter().for_each(|want| want.encode_to(&mut bytes)),
             Message::Ranges(buckets) => {
-                buckets.iter().for_each(|bucket| put_bucket(bucket, &mut bytes));
+                buckets.iter().for_each(|bucket| encode_bucket(bucket, &mut bytes));
             }
             Message::AlertRanges(buckets) => {
                 bytes.push(ALERT_SYNC);
-                buckets.iter().for_each(|bucket| put_bucket(bucket, &mut bytes));
+                buckets.iter().for_each(|bucket| encode_bucket(bucket, &mut bytes));
             }
             Message::Flags(flags) => bytes.extend([ALERT_SYNC, *flags]),
             Message::Banks(banks) => bytes.extend(codec::encode(banks)),
-            Message::HeadAsk(tags) => tags.iter().for_each(|tag| put_author(*tag, &mut bytes)),
-            Message::Scope(range) => put_range(range, &mut bytes),
+            Message::HeadAsk(tags) => {
+                tags.iter().for_each(|tag| encode_author_tag(*tag, &mut bytes))
+            }
+            Message::Scope(range) => encode_range(range, &mut bytes),
             Message::Equal(value) => bytes.extend_from_slice(value),
         }
         bytes
@@ -274,37 +276,37 @@ impl Message {
     }
 }
 
-fn put_values(values: &SaltedDigests, bytes: &mut Vec<u8>) {
+fn encode_digests(values: &SaltedDigests, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&values.core);
     bytes.extend_from_slice(&values.head);
 }
 
-fn take_values(mut reader: Reader<'_>) -> Result<SaltedDigests, DecodeError> {
+fn decode_digests(mut reader: Reader<'_>) -> Result<SaltedDigests, DecodeError> {
     let values = SaltedDigests { core: reader.array()?, head: reader.array()? };
     reader.end(values)
 }
 
-fn take_equal(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
+fn decode_equal(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
     let value = reader.array()?;
     reader.end(Message::Equal(value))
 }
 
-fn put_stream(stream: &Stream, bytes: &mut Vec<u8>) {
+fn encode_stream(stream: &Stream, bytes: &mut Vec<u8>) {
     match stream {
         Stream::Head => bytes.push(HEAD),
-        Stream::Core(range) => put_range(range, bytes),
+        Stream::Core(range) => encode_range(range, bytes),
     }
 }
 
-fn take_stream(reader: &mut Reader<'_>) -> Result<Stream, DecodeError> {
+fn decode_stream(reader: &mut Reader<'_>) -> Result<Stream, DecodeError> {
     match reader.u8()? {
         HEAD => Ok(Stream::Head),
         bits => reader.range_of(bits).map(Stream::Core),
     }
 }
 
-fn take_symbols(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
-    let (stream, start) = (take_stream(&mut reader)?, reader.u16()?);
+fn decode_symbols(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
+    let (stream, start) = (decode_stream(&mut reader)?, reader.u16()?);
     let symbols = reader.rest(Reader::symbol)?;
     if symbols.is_empty() || usize::from(start) + symbols.len() > STREAM_SYMBOLS_MAX {
         return Err(DecodeError::NotCanonical);
@@ -312,8 +314,8 @@ fn take_symbols(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
     Ok(Message::Symbols(stream, start, symbols))
 }
 
-fn take_more(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
-    let (stream, next) = (take_stream(&mut reader)?, reader.u16()?);
+fn decode_more(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
+    let (stream, next) = (decode_stream(&mut reader)?, reader.u16()?);
     if reader.is_empty() {
         return Ok(Message::More(stream, next, None));
     }
@@ -325,13 +327,13 @@ fn take_more(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
     Ok(Message::More(stream, next, Some(Box::new(Estimate { sketch, own }))))
 }
 
-fn take_scope(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
+fn decode_scope(mut reader: Reader<'_>) -> Result<Message, DecodeError> {
     let range = reader.range()?;
     reader.end(Message::Scope(range))
 }
 
-fn put_bucket(bucket: &Bucket, bytes: &mut Vec<u8>) {
-    put_range(&bucket.range, bytes);
+fn encode_bucket(bucket: &Bucket, bytes: &mut Vec<u8>) {
+    encode_range(&bucket.range, bytes);
     match &bucket.content {
         Content::Children(sums) => {
             bytes.push(0xff);
@@ -340,14 +342,14 @@ fn put_bucket(bucket: &Bucket, bytes: &mut Vec<u8>) {
         Content::Elements(elements) => {
             bytes.push(elements.len() as u8);
             for (author, state) in elements {
-                put_author(*author, bytes);
+                encode_author_tag(*author, bytes);
                 bytes.extend_from_slice(&state.to_le_bytes());
             }
         }
     }
 }
 
-fn take_bucket(reader: &mut Reader<'_>) -> Result<Bucket, DecodeError> {
+fn decode_bucket(reader: &mut Reader<'_>) -> Result<Bucket, DecodeError> {
     let range = reader.range()?;
     let content = match reader.u8()? {
         0xff if range.bits() <= 64 - FAN_BITS => {
@@ -371,7 +373,7 @@ fn take_bucket(reader: &mut Reader<'_>) -> Result<Bucket, DecodeError> {
 }
 
 /// Sends `values` in as many messages as needed to keep each within about `bytes_max` bytes.
-pub(super) fn in_messages<T>(
+pub(super) fn split_into_messages<T>(
     values: impl IntoIterator<Item = T>,
     bytes_max: usize,
     bytes_of: impl Fn(&T) -> usize,

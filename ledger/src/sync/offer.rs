@@ -20,7 +20,7 @@ pub(super) const OUTSIDE_BITS: u8 = 16;
 
 /// Cached items sent per author in each round-robin pass. A peer verifies this many
 /// unconditionally.
-const ROUND: u32 = PROVEN_VERIFICATIONS_PER_SESSION_MAX;
+const ITEMS_PER_ROUND: u32 = PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 
 /// Cached items that this session has offered but not sent.
 #[derive(Debug, Default)]
@@ -58,18 +58,18 @@ impl Session {
     /// budget. A cached item will be offered again.
     pub fn not_sent(&mut self, key: &Key) {
         self.config.offered.remove(key);
-        self.not_given(key);
+        self.forget_offer(key);
     }
 
     /// Stops tracking a pending offer, so that this session never records the item as offered.
-    fn not_given(&mut self, key: &Key) {
+    fn forget_offer(&mut self, key: &Key) {
         if let Some(Offers(open)) = &mut self.offers {
             open.remove(key);
         }
     }
 
     /// Records an offered item as delivered when it is sent.
-    pub(super) fn given(&mut self, key: &Key) {
+    pub(super) fn mark_offer_sent(&mut self, key: &Key) {
         if let Some(Offers(open)) = &mut self.offers
             && open.remove(key)
         {
@@ -79,7 +79,7 @@ impl Session {
 
     /// Records all pending offers as delivered when the session completes, because the peer already
     /// holds whatever it did not request.
-    pub(super) fn offers_answered(&mut self) {
+    pub(super) fn complete_offers(&mut self) {
         if let Some(Offers(open)) = &mut self.offers {
             self.config.offered.append(open);
         }
@@ -107,18 +107,18 @@ impl Session {
             _ => None,
         });
         let outside = outside.filter(|id| replica.is_outside(id)).chain(authors);
-        let mut told: BTreeSet<Hash> = BTreeSet::new();
+        let mut in_vectors: BTreeSet<Hash> = BTreeSet::new();
         for id in outside.filter(|id| !replica.is_proven(id)).collect::<BTreeSet<AuthorId>>() {
             let range = Range::around(OUTSIDE_BITS, replica.positions().of(&id));
-            self.ask(range, self.keys.author(&id), Some(id));
+            self.queue_vector(range, self.keys.author(&id), Some(id));
             let carried = replica.peek(&id, shelf).map(|known| known.carried());
-            told.extend(carried.into_iter().flatten().map(|claim| claim.id));
+            in_vectors.extend(carried.into_iter().flatten().map(|claim| claim.id));
         }
-        self.speak_vectors(replica, shelf, outs);
-        let fresh = fresh.iter().filter(|(_, id)| !told.contains(id));
+        self.send_vectors(replica, shelf, outs);
+        let fresh = fresh.iter().filter(|(_, id)| !in_vectors.contains(id));
         let tags: Vec<u64> = fresh.map(|(_, id)| self.keys.wide_tag(id)).collect();
         let message = |tags| Message::Cache(List::new(tags).unwrap_or_default());
-        self.in_messages(tags, |_| 8, outs, message);
+        self.send_in_messages(tags, |_| 8, outs, message);
     }
 
     /// Selects up to `CACHE_OFFERS_MAX` cached items not yet offered on this link: this device's
@@ -152,11 +152,11 @@ impl Session {
         chosen
     }
 
-    pub(super) fn take_cache(&mut self, offered: &[u64], replica: &Replica) {
-        let told: BTreeSet<u64> = offered.iter().copied().collect();
+    pub(super) fn handle_cache_offer(&mut self, offered: &[u64], replica: &Replica) {
+        let offered_tags: BTreeSet<u64> = offered.iter().copied().collect();
         let ids = replica.cached().map(|(_, id)| id).chain(replica.tombstones().copied());
         let tags = ids.map(|id| self.keys.wide_tag(&id));
-        let held: BTreeSet<u64> = tags.filter(|tag| told.contains(tag)).collect();
+        let held: BTreeSet<u64> = tags.filter(|tag| offered_tags.contains(tag)).collect();
         self.ask_for_cached(offered.iter().filter(|tag| !held.contains(tag)));
     }
 
@@ -167,7 +167,7 @@ impl Session {
 
     /// Queues the cached items that the peer requested, round-robin by author, so that an author
     /// that floods the cache cannot starve the others.
-    pub(super) fn give_cache(
+    pub(super) fn handle_cache_ask(
         &mut self,
         asked: &[u64],
         replica: &Replica,
@@ -183,11 +183,11 @@ impl Session {
                 entries.entry(author).or_default().insert(id);
             } else if let Key::Receipt(signer, _) = key {
                 let place = receipts.entry(signer).or_default();
-                due.push((Rank::Cache, *place / ROUND, key));
+                due.push((Rank::Cache, *place / ITEMS_PER_ROUND, key));
                 *place += 1;
             }
         }
-        self.look(entries.len() as u64)?;
+        self.charge_work(entries.len() as u64)?;
         for (author, asked) in entries {
             let Some(known) = replica.peek(&author, shelf) else { continue };
             // If the proof is new in this session, its entries used up the peer's verification
@@ -199,16 +199,16 @@ impl Session {
                 let key = Key::Entry(author, claim.id);
                 // The peer verifies only `ITEMS_PER_ROUND` contradictory entries per author. Beyond
                 // those, send only entries that may be uncontested, and offer them again later.
-                if place >= ROUND || is_fresh {
-                    self.not_given(&key);
+                if place >= ITEMS_PER_ROUND || is_fresh {
+                    self.forget_offer(&key);
                 }
-                if place >= ROUND && (before > 0 || !replica.is_proven(&author)) {
+                if place >= ITEMS_PER_ROUND && (before > 0 || !replica.is_proven(&author)) {
                     continue;
                 }
-                due.push((Rank::Cache, place / ROUND, key));
+                due.push((Rank::Cache, place / ITEMS_PER_ROUND, key));
             }
         }
-        self.add_due(due);
+        self.queue_items(due);
         Ok(())
     }
 }

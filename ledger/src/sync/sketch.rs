@@ -60,7 +60,7 @@ mod tests {
     use alloc::vec::Vec;
 
     #[test]
-    fn counts_are_the_logarithms() {
+    fn lookup_table_matches_logarithm() {
         for (at, count) in COUNTS.iter().enumerate() {
             // Approximate cells · ln(cells / equal) by integrating 1/x, to avoid floating point.
             let (from, to) = ((at + EQUAL_MIN) as u64 * 1000, CELLS as u64 * 1000);
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn the_estimate_is_near() {
+    fn difference_estimate_is_within_60_percent() {
         for differ in [0u64, 1, 5, 30, 100, 1_000, 10_000, 100_000] {
             let mut errors: Vec<u64> = (0..20)
                 .map(|seed| {

@@ -1,14 +1,15 @@
 //! Construction of outgoing sync messages: one turn at a time, in priority order.
 
-use super::have::{self, QueuedItem, Rank, SentVector, bank_vector, held};
+use super::have::{self, QueuedItem, Rank, SentVector, author_inventory, bank_vector};
 use super::message::{
-    Banks, Bucket, Estimate, MESSAGE_BYTES_MAX, Message, Stream, Turn, in_messages,
+    Banks, Bucket, Estimate, MESSAGE_BYTES_MAX, Message, Stream, Turn, split_into_messages,
 };
 use super::range;
 use super::symbols::SYMBOL_BYTES;
 use super::vector::{Vector, Want};
 use super::{
-    EVIDENCE_SENT_MAX, ITEMS_PER_TURN_MAX, Out, Session, VECTORS_PER_TURN_MAX, WINDOW_MAX, Work,
+    EVIDENCE_SENT_MAX, ITEMS_PER_TURN_MAX, Out, Session, VECTORS_PER_TURN_MAX, WINDOW_BYTES_MAX,
+    Work,
 };
 use crate::codec::List;
 use crate::replica::range::Range;
@@ -19,47 +20,51 @@ use alloc::vec::Vec;
 
 /// Number of items expanded from the work queue at once, so that they can be sent in priority
 /// order.
-const SPELLED_OUT: usize = 512;
+const EXPANSION_BATCH_ITEMS: usize = 512;
 
 impl Session {
     /// Sends the pending messages and one window of items, then ends the turn.
-    pub(super) fn speak(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
+    pub(super) fn send_turn(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let before = outs.len();
-        let new = !self.peer_busy && !self.is_busy();
+        let may_start_streams = !self.peer_busy && !self.is_busy();
         if self.turns <= 1
-            && !core::mem::replace(&mut self.scope_told, true)
+            && !core::mem::replace(&mut self.scope_sent, true)
             && self.scope(replica) != Range::ALL
         {
             outs.push(Out::Send(Message::Scope(self.scope(replica)).encode()));
         }
-        self.speak_tags(outs, Message::HeadAsk);
-        self.speak_items(replica, shelf, outs);
-        self.speak_banks(replica, outs);
+        self.send_head_requests(outs, Message::HeadAsk);
+        self.send_items(replica, shelf, outs);
+        self.send_banks(replica, outs);
         let wants = core::mem::take(&mut self.wants);
         let mut leads_to_items = !wants.is_empty();
-        self.in_messages(
+        self.send_in_messages(
             wants,
-            |want: &Want| bytes_of(|bytes| want.put(bytes)),
+            |want: &Want| encoded_len(|bytes| want.encode_to(bytes)),
             outs,
             Message::Wants,
         );
-        self.speak_vectors(replica, shelf, outs);
-        leads_to_items |= !self.told.is_empty();
-        self.speak_more(replica, shelf, outs);
-        self.speak_ranges(replica, outs);
-        self.speak_alert_ranges(replica, outs);
+        self.send_vectors(replica, shelf, outs);
+        leads_to_items |= !self.sent_vectors.is_empty();
+        self.request_more_symbols(replica, shelf, outs);
+        self.send_ranges(replica, outs);
+        self.send_alert_ranges(replica, outs);
         // Start new symbol streams only once some items have been transferred, or none are
         // expected, so that a brief connection still makes progress.
-        self.speak_symbols(new && (self.gained || !leads_to_items), replica, outs);
-        self.speak_cache_ask(outs);
+        self.send_symbols(
+            may_start_streams && (self.made_progress || !leads_to_items),
+            replica,
+            outs,
+        );
+        self.send_cache_requests(outs);
         // The initiator's opening turn never offers the cache or finishes the session.
         let opening = self.initiator && self.turns == 0;
-        if outs.len() == before && !opening && self.is_silent_but_cache() {
+        if outs.len() == before && !opening && self.is_idle_except_cache() {
             self.offer_cache(replica, shelf, outs);
         }
-        self.finished = outs.len() == before && !opening && self.is_silent_but_cache();
+        self.finished = outs.len() == before && !opening && self.is_idle_except_cache();
         let turn = match (self.finished, self.is_busy()) {
-            (true, _) => Turn::Finished(self.value(replica, self.initiator)),
+            (true, _) => Turn::Finished(self.core_digest(replica, self.initiator)),
             (false, true) => Turn::Busy,
             (false, false) => Turn::More,
         };
@@ -70,23 +75,23 @@ impl Session {
         self.config.message_bytes_max.min(MESSAGE_BYTES_MAX)
     }
 
-    pub(super) fn in_messages<T>(
+    pub(super) fn send_in_messages<T>(
         &self,
         values: impl IntoIterator<Item = T>,
         bytes: impl Fn(&T) -> usize,
         outs: &mut Vec<Out>,
         message: impl Fn(Vec<T>) -> Message,
     ) {
-        in_messages(values, self.message_bytes().saturating_sub(16), bytes, outs, message);
+        split_into_messages(values, self.message_bytes().saturating_sub(16), bytes, outs, message);
     }
 
-    fn speak_tags(&mut self, outs: &mut Vec<Out>, message: fn(Vec<u64>) -> Message) {
+    fn send_head_requests(&mut self, outs: &mut Vec<Out>, message: fn(Vec<u64>) -> Message) {
         let tags = core::mem::take(&mut self.head_ask);
-        self.in_messages(tags, |_| 5, outs, message);
+        self.send_in_messages(tags, |_| 5, outs, message);
     }
 
     /// Adds items to the send queue. If it overflows, the lowest-priority items are dropped.
-    pub(super) fn add_due(&mut self, due: Vec<QueuedItem>) {
+    pub(super) fn queue_items(&mut self, due: Vec<QueuedItem>) {
         for item in due {
             let evidence = matches!(item.0, Rank::EvidenceGrant | Rank::Evidence);
             if !evidence && self.evidence_sent.contains(&item.2) {
@@ -99,8 +104,8 @@ impl Session {
         }
     }
 
-    fn spell_out(&mut self, replica: &Replica, shelf: &dyn Shelf) {
-        let enough = self.due.len() + SPELLED_OUT;
+    fn expand_work(&mut self, replica: &Replica, shelf: &dyn Shelf) {
+        let enough = self.due.len() + EXPANSION_BATCH_ITEMS;
         while self.due.len() < enough {
             let Some(work) = self.work.pop_front() else { return };
             let mut due = Vec::new();
@@ -111,30 +116,32 @@ impl Session {
             let own = self.config.own.contains(&id);
             let Some(author) = replica.peek(&id, shelf) else { continue };
             match work {
-                Work::All(_) => have::all(&author, id, own, &mut due),
+                Work::All(_) => have::queue_all_items(&author, id, own, &mut due),
                 Work::Lacking(_, theirs) => {
                     due = have::compare(replica.trust(), &author, id, &self.keys, &theirs, own).due;
                 }
                 Work::Entries(_, theirs) => {
-                    have::entries(&author, id, &self.keys, &theirs, own, &mut due);
+                    have::queue_missing_entries(&author, id, &self.keys, &theirs, own, &mut due);
                 }
-                Work::Wanted(want, told) => have::wanted(&author, id, &want, &told, own, &mut due),
+                Work::Wanted(want, told) => {
+                    have::queue_wanted_items(&author, id, &want, &told, own, &mut due)
+                }
             }
-            self.add_due(due);
+            self.queue_items(due);
         }
     }
 
-    fn speak_items(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
+    fn send_items(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let (mut bytes, mut items, mut has_alerts) = (0, 0, true);
         while bytes < self.window && items < ITEMS_PER_TURN_MAX {
             // Alerts are sent right after the certificates, and have a separate byte budget.
             let is_certificate = |(rank, ..): &QueuedItem| *rank == Rank::Certificate;
             if !self.due.first().is_some_and(is_certificate) && core::mem::take(&mut has_alerts) {
-                items += self.speak_alerts(replica, outs);
+                items += self.send_alerts(replica, outs);
             }
             // Send cached items last, since other items may include their authors' grants.
             if self.due.first().is_none_or(|(rank, ..)| *rank == Rank::Cache) {
-                self.spell_out(replica, shelf);
+                self.expand_work(replica, shelf);
             }
             let Some((rank, _, key)) = self.due.pop_first() else { break };
             if matches!(rank, Rank::Entry | Rank::Cache) {
@@ -152,55 +159,57 @@ impl Session {
                     self.evidence_sent.insert(key);
                 }
             }
-            self.given(&key);
+            self.mark_offer_sent(&key);
             outs.push(Out::SendItem(key));
-            self.gained = true;
-            bytes += about_bytes(&key);
+            self.made_progress = true;
+            bytes += estimated_bytes(&key);
             items += 1;
         }
-        self.window = (self.window * 2).min(WINDOW_MAX);
+        self.window = (self.window * 2).min(WINDOW_BYTES_MAX);
     }
 
-    fn speak_banks(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
+    fn send_banks(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
         let banks = core::mem::take(&mut self.banks);
         for answer in [true, false] {
             let of = banks.iter().filter(|(of, _)| *of == answer);
             let vectors = of.map(|(_, bank)| bank_vector(replica, &self.keys, *bank));
             let size = |vector: &_| crate::codec::encode(vector).len();
-            self.in_messages(vectors, size, outs, |banks| {
+            self.send_in_messages(vectors, size, outs, |banks| {
                 Message::Banks(Banks { answer, banks: List::new(banks).unwrap_or_default() })
             });
         }
     }
 
-    pub(super) fn speak_vectors(
+    pub(super) fn send_vectors(
         &mut self,
         replica: &Replica,
         shelf: &dyn Shelf,
         outs: &mut Vec<Out>,
     ) {
-        while let Some((range, ..)) = self.asks.front().copied() {
-            if self.told.len() >= VECTORS_PER_TURN_MAX {
+        while let Some((range, ..)) = self.pending_vectors.front().copied() {
+            if self.sent_vectors.len() >= VECTORS_PER_TURN_MAX {
                 return;
             }
             let mut vectors = Vec::new();
-            while let Some((_, author, id)) = self.asks.pop_front_if(|(of, ..)| *of == range) {
+            while let Some((_, author, id)) =
+                self.pending_vectors.pop_front_if(|(of, ..)| *of == range)
+            {
                 let known = id.and_then(|id| Some((id, replica.peek(&id, shelf)?)));
-                let known = known.map(|(id, author)| (id, held(&author, &self.keys)));
-                self.told.push(known.as_ref().map(|(id, held)| SentVector::of(*id, held)));
+                let known = known.map(|(id, author)| (id, author_inventory(&author, &self.keys)));
+                self.sent_vectors.push(known.as_ref().map(|(id, held)| SentVector::of(*id, held)));
                 vectors.push(Vector { author, held: known.map(|(_, held)| held) });
-                if self.told.len() >= VECTORS_PER_TURN_MAX {
+                if self.sent_vectors.len() >= VECTORS_PER_TURN_MAX {
                     break;
                 }
             }
-            let size = |vector: &Vector| bytes_of(|bytes| vector.put(bytes));
-            self.in_messages(vectors, size, outs, |vectors| Message::Have(range, vectors));
+            let size = |vector: &Vector| encoded_len(|bytes| vector.encode_to(bytes));
+            self.send_in_messages(vectors, size, outs, |vectors| Message::Have(range, vectors));
         }
     }
 
-    fn speak_more(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
+    fn request_more_symbols(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let whole = self.whole(replica);
-        for (stream, next, close) in self.receiver.ask() {
+        for (stream, next, close) in self.receiver.next_requests() {
             let sketches = !close && !self.sketched;
             let whole = whole.filter(|whole| sketches && stream == Stream::Core(*whole));
             self.sketched |= whole.is_some();
@@ -215,19 +224,19 @@ impl Session {
         }
     }
 
-    fn speak_ranges(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
+    fn send_ranges(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
         let ranges = core::mem::take(&mut self.ranges);
         let mut ranges: Vec<Range> = ranges.into_iter().collect();
         ranges.order_by(Range::first);
-        let authors = |range: &Range| self.shown_in(replica, *range).count() as u64;
+        let authors = |range: &Range| self.visible_in(replica, *range).count() as u64;
         self.looks = self.looks.saturating_add(ranges.iter().map(authors).sum());
-        let bucket = |range| range::bucket(|it| self.shown_in(replica, it), &self.keys, range);
-        self.in_messages(ranges.into_iter().map(bucket), Bucket::bytes, outs, Message::Ranges);
+        let bucket = |range| range::bucket(|it| self.visible_in(replica, it), &self.keys, range);
+        self.send_in_messages(ranges.into_iter().map(bucket), Bucket::bytes, outs, Message::Ranges);
     }
 
-    fn speak_symbols(&mut self, new: bool, replica: &Replica, outs: &mut Vec<Out>) {
+    fn send_symbols(&mut self, may_start_streams: bool, replica: &Replica, outs: &mut Vec<Out>) {
         let per_message = (self.message_bytes().saturating_sub(16) / SYMBOL_BYTES).max(1);
-        for due in self.sender.turn(new) {
+        for due in self.sender.turn(may_start_streams) {
             let (symbols, looks) = self.stream_symbols(replica, due.stream, due.to);
             // Finish this turn even if it exceeds the work budget. The next check ends the session.
             self.looks = self.looks.saturating_add(looks + due.to as u64);
@@ -241,22 +250,22 @@ impl Session {
         }
     }
 
-    fn speak_cache_ask(&mut self, outs: &mut Vec<Out>) {
+    fn send_cache_requests(&mut self, outs: &mut Vec<Out>) {
         let asked = core::mem::take(&mut self.cache_ask);
         let message = |tags| Message::CacheAsk(List::new(tags).unwrap_or_default());
-        self.in_messages(asked, |_| 8, outs, message);
+        self.send_in_messages(asked, |_| 8, outs, message);
     }
 }
 
 /// Returns the approximate size of an item, in bytes, as charged to the send window.
-fn about_bytes(key: &Key) -> usize {
+fn estimated_bytes(key: &Key) -> usize {
     match key {
         Key::Checkpoint(_) | Key::Proof(_) | Key::Grant(..) => 400,
         _ => 300,
     }
 }
 
-fn bytes_of(put: impl FnOnce(&mut Vec<u8>)) -> usize {
+fn encoded_len(put: impl FnOnce(&mut Vec<u8>)) -> usize {
     let mut bytes = Vec::new();
     put(&mut bytes);
     bytes.len()

@@ -14,21 +14,21 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 /// Number of core symbols in the first message. They decode ten differing authors 97 % of the time.
-pub(super) const FIRST_CORE: usize = 28;
+pub(super) const INITIAL_CORE_SYMBOLS: usize = 28;
 /// Number of head symbols in the first message.
-pub(super) const FIRST_HEAD: usize = 8;
+pub(super) const INITIAL_HEAD_SYMBOLS: usize = 8;
 /// Largest estimated difference, in authors, that one stream handles. Larger ones are split.
-const WHOLE_MAX: u64 = 48;
+const UNSPLIT_DIFFERENCES_MAX: u64 = 48;
 /// Maximum expected number of differing authors per range after a split.
-const RANGE_MAX: u64 = 24;
+const RANGE_DIFFERENCES_MAX: u64 = 24;
 /// Expected number of differing authors in all the ranges started in the first turn.
-const WINDOW_FIRST: u64 = 24;
+const INITIAL_WINDOW_AUTHORS: u64 = 24;
 /// Maximum expected number of differing authors in all the ranges started in one turn.
-const WINDOW_MAX: u64 = 512;
+const WINDOW_AUTHORS_MAX: u64 = 512;
 /// Maximum prefix length of the ranges that a split produces.
 const BITS_MAX: u8 = 40;
 /// Maximum number of received symbols buffered while their streams do not decode.
-const KEPT_MAX: usize = 4096;
+const BUFFERED_SYMBOLS_MAX: usize = 4096;
 
 /// A span of symbols that is queued for sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,9 +97,9 @@ pub(super) struct Sender {
     due: Vec<PendingSymbols>,
     plan: Option<Plan>,
     /// Symbol 0 of each stream sent in the last turn. It changes whenever the encoded set does.
-    about: BTreeMap<Stream, Symbol>,
+    first_symbols: BTreeMap<Stream, Symbol>,
     /// The previous value of `first_symbols`, while a turn is being built.
-    before: BTreeMap<Stream, Symbol>,
+    previous_first_symbols: BTreeMap<Stream, Symbol>,
 }
 
 impl Sender {
@@ -115,10 +115,10 @@ impl Sender {
 
     /// Queues more symbols for a stream that the peer could not decode from its first `next`, up to
     /// at least `least`. Requests for streams that were not in the last turn are ignored.
-    pub(super) fn go_on(&mut self, stream: Stream, next: usize, least: usize) {
+    pub(super) fn extend_stream(&mut self, stream: Stream, next: usize, least: usize) {
         let to = (next + (next / 2).max(8)).max(least).min(STREAM_SYMBOLS_MAX);
         let asked = self.due.iter().any(|due| due.stream == stream);
-        if next < to && !asked && self.about.contains_key(&stream) {
+        if next < to && !asked && self.first_symbols.contains_key(&stream) {
             self.due.push(PendingSymbols { stream, from: next, to });
         }
     }
@@ -131,10 +131,10 @@ impl Sender {
             return;
         }
         let most = BITS_MAX.saturating_sub(whole.bits());
-        if differ <= WHOLE_MAX || most == 0 {
-            return self.go_on(Stream::Core(whole), next, symbols_for(differ));
+        if differ <= UNSPLIT_DIFFERENCES_MAX || most == 0 {
+            return self.extend_stream(Stream::Core(whole), next, symbols_for(differ));
         }
-        let bits = (1..most).find(|bits| differ >> bits <= RANGE_MAX).unwrap_or(most);
+        let bits = (1..most).find(|bits| differ >> bits <= RANGE_DIFFERENCES_MAX).unwrap_or(most);
         let number = |position: u64| (position << whole.bits()) >> (64 - bits);
         let own = own.iter().copied().filter(|position| whole.contains(*position));
         let mut first: Vec<u64> = own.map(number).collect();
@@ -150,7 +150,7 @@ impl Sender {
             start: number(start),
             walked: 0,
             differ,
-            window: WINDOW_FIRST,
+            window: INITIAL_WINDOW_AUTHORS,
             begun: 0,
         });
     }
@@ -159,7 +159,7 @@ impl Sender {
     /// Streams beyond the per-turn limit are dropped, and the peer falls back to range sums for
     /// them.
     pub(super) fn turn(&mut self, new: bool) -> Vec<PendingSymbols> {
-        self.before = core::mem::take(&mut self.about);
+        self.previous_first_symbols = core::mem::take(&mut self.first_symbols);
         let mut left = SYMBOLS_PER_TURN_MAX;
         let mut fits = |due: &PendingSymbols| match left.checked_sub(due.to) {
             Some(rest) => {
@@ -180,7 +180,7 @@ impl Sender {
             return due;
         }
         let ranges = (plan.window / plan.differ).max(1);
-        plan.window = (plan.window * 2).min(WINDOW_MAX);
+        plan.window = (plan.window * 2).min(WINDOW_AUTHORS_MAX);
         let before = due.len();
         for _ in 0..ranges {
             // Reserve room for the largest possible stream, so that no subrange is skipped.
@@ -199,15 +199,15 @@ impl Sender {
     /// stream's earlier symbols were sent.
     pub(super) fn send_from(&mut self, due: &PendingSymbols, symbols: &[Symbol]) -> usize {
         let first = symbols.first().copied().unwrap_or_default();
-        let same = self.before.get(&due.stream) == Some(&first);
-        self.about.insert(due.stream, first);
+        let same = self.previous_first_symbols.get(&due.stream) == Some(&first);
+        self.first_symbols.insert(due.stream, first);
         if same { due.from } else { 0 }
     }
 
     pub(super) fn bytes(&self) -> usize {
         let first = self.plan.as_ref().map_or(0, |plan| plan.first.capacity() * 8);
         self.due.capacity() * size_of::<PendingSymbols>()
-            + (self.about.len() + self.before.len())
+            + (self.first_symbols.len() + self.previous_first_symbols.len())
                 * 2
                 * (size_of::<Stream>() + size_of::<Symbol>())
             + first
@@ -224,7 +224,7 @@ fn symbols_for(differ: u64) -> usize {
 struct UndecodedStream {
     symbols: Vec<Symbol>,
     /// Whether enough differences have been peeled that few more symbols should be needed.
-    close: bool,
+    is_nearly_decoded: bool,
     /// Whether more symbols have been requested and have not arrived.
     asked: bool,
 }
@@ -253,7 +253,7 @@ impl Receiver {
     ///
     /// `ours(n)` must return the first `n` local symbols. They are recomputed on each call, because
     /// the local set may have changed.
-    pub(super) fn take(
+    pub(super) fn receive_symbols(
         &mut self,
         whole: Range,
         stream: Stream,
@@ -271,7 +271,7 @@ impl Receiver {
         if !follows {
             return StreamOutcome::Nothing;
         }
-        if kept + symbols.len() > KEPT_MAX + held {
+        if kept + symbols.len() > BUFFERED_SYMBOLS_MAX + held {
             self.open.remove(&stream);
             return StreamOutcome::TooMuch;
         }
@@ -286,7 +286,10 @@ impl Receiver {
             Some(found) => StreamOutcome::All(found.to_vec()),
             None => {
                 let close = 4 * decoder.found() >= all.len();
-                self.open.insert(stream, UndecodedStream { symbols: all, close, asked: false });
+                self.open.insert(
+                    stream,
+                    UndecodedStream { symbols: all, is_nearly_decoded: close, asked: false },
+                );
                 StreamOutcome::More
             }
         }
@@ -294,27 +297,27 @@ impl Receiver {
 
     /// Returns the streams for which to request more symbols, each with its buffered symbol count
     /// and whether it is nearly decoded.
-    pub(super) fn ask(&mut self) -> Vec<(Stream, usize, bool)> {
+    pub(super) fn next_requests(&mut self) -> Vec<(Stream, usize, bool)> {
         let ask = self.open.iter_mut().filter(|(_, open)| !open.asked).map(|(stream, open)| {
             open.asked = true;
-            (*stream, open.symbols.len(), open.close)
+            (*stream, open.symbols.len(), open.is_nearly_decoded)
         });
         ask.collect()
     }
 
     /// Removes and returns the streams whose request the peer did not answer, or that have reached
     /// their maximum length. Called at the end of the peer's turn.
-    pub(super) fn give_up(&mut self) -> Vec<Stream> {
+    pub(super) fn abandon_stalled(&mut self) -> Vec<Stream> {
         let hopeless =
             |open: &UndecodedStream| open.asked || open.symbols.len() >= STREAM_SYMBOLS_MAX;
-        let up: Vec<Stream> = self
+        let stalled: Vec<Stream> = self
             .open
             .iter()
             .filter(|(_, open)| hopeless(open))
             .map(|(stream, _)| *stream)
             .collect();
-        up.iter().for_each(|stream| drop(self.open.remove(stream)));
-        up
+        stalled.iter().for_each(|stream| drop(self.open.remove(stream)));
+        stalled
     }
 
     pub(super) fn is_done(&self) -> bool {

@@ -199,7 +199,7 @@ impl Decoder {
         let from = self.symbols.len();
         self.symbols.extend(theirs.iter().zip(ours).map(|(theirs, ours)| theirs.minus(ours)));
         for at in 0..self.found.len() {
-            self.take_out(self.found[at], from, None);
+            self.subtract_difference(self.found[at], from, None);
         }
         self.peel();
     }
@@ -231,13 +231,18 @@ impl Decoder {
                 return;
             }
             self.found.push(one);
-            self.take_out(one, 0, Some(&mut look_at));
+            self.subtract_difference(one, 0, Some(&mut look_at));
         }
     }
 
     /// Subtracts a recovered difference from the symbols at index `from` and above, and records the
     /// affected indexes in `changed`.
-    fn take_out(&mut self, one: Difference, from: usize, mut changed: Option<&mut Vec<usize>>) {
+    fn subtract_difference(
+        &mut self,
+        one: Difference,
+        from: usize,
+        mut changed: Option<&mut Vec<usize>>,
+    ) {
         let Difference { author, delta } = one;
         let whole = delta.unsigned_abs();
         let check = check(author).wrapping_mul(delta as u16);
@@ -289,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_on_both_sides_is_one_difference() {
+    fn changed_subject_decodes_as_one_difference() {
         for seed in 0..50 {
             let mut ours = elements(seed, 300);
             let mut theirs = ours.clone();
@@ -315,7 +320,7 @@ mod tests {
     /// Measures the decoding overhead on which the symbol counts in `Sender::plan` are based.
     #[test]
     #[ignore = "long: thousands of sets"]
-    fn few_symbols_are_enough() {
+    fn decoding_overhead_stays_within_p95_bounds() {
         for (count, p95_max) in [(1, 1), (10, 28), (20, 48), (100, 170)] {
             let mut needed: Vec<usize> = (0..400)
                 .map(|seed| {
@@ -340,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_has_the_chance_that_it_should_have() {
+    fn symbol_indices_follow_expected_distribution() {
         let mut hits = [0u32; 64];
         let all = elements(7, 20_000);
         for one in &all {
@@ -356,7 +361,7 @@ mod tests {
     /// many of them produce that draw.
     #[test]
     #[ignore = "long: a search"]
-    fn the_highest_draw_steps_by_one() {
+    fn maximum_draw_advances_index_by_one() {
         let highest = |author: &u64| {
             let seed = author.wrapping_add(9u64.wrapping_mul(0x9e37_79b9_7f4a_7c15));
             mix(seed) >> 32 == u64::from(u32::MAX)
@@ -393,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_canonical() {
+    fn symbol_encoding_is_canonical() {
         let mut symbols = [Symbol::default(); 40];
         sum(elements(3, 1_000).into_iter(), 0, &mut symbols);
         for symbol in symbols {
@@ -405,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_ends_without_a_result() {
+    fn garbage_symbols_fail_to_decode() {
         for seed in 0..200 {
             let mut decoder = Decoder::default();
             let nonsense: Vec<Symbol> = elements(seed, 64)

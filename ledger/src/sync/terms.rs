@@ -147,7 +147,7 @@ impl Session {
 
     /// Records the peer's flags. If the peer filters, a responder narrows its scope to its own
     /// author.
-    pub(super) fn take_flags(&mut self, flags: u8, replica: &Replica) {
+    pub(super) fn handle_flags(&mut self, flags: u8, replica: &Replica) {
         if self.terms.is_earlier_release {
             return;
         }
@@ -189,7 +189,7 @@ impl Session {
     }
 
     /// Returns the position, id and digest element of each author in `range` that the peer may see.
-    pub(super) fn shown_in<'a>(
+    pub(super) fn visible_in<'a>(
         &self,
         replica: &'a Replica,
         range: Range,

@@ -7,7 +7,7 @@
 //! Record tags are short because they only need to distinguish records that a bank signed under the
 //! same version.
 
-use super::wire::{Reader, put_author, put_bitmap};
+use super::wire::{Reader, encode_author_tag, encode_bitmap};
 use crate::codec::DecodeError;
 use crate::record::entry::Class;
 use alloc::vec::Vec;
@@ -76,7 +76,7 @@ pub(super) struct Want {
 }
 
 /// Returns the index of the highest bit in each stretch of set bits, in ascending order.
-fn ends(bitmap: u64) -> impl Iterator<Item = u32> {
+fn stretch_ends(bitmap: u64) -> impl Iterator<Item = u32> {
     let last = bitmap & !(bitmap >> 1);
     (0..64).filter(move |bit| last >> bit & 1 == 1)
 }
@@ -131,30 +131,30 @@ impl Run {
     /// Returns the tag of the entry at `sequence`, if it ends a stretch of consecutive entries.
     pub(super) fn tag(&self, sequence: u32) -> Option<u32> {
         let bit = sequence.checked_sub(self.base)?;
-        let at = ends(self.bitmap).position(|end| end == bit)?;
+        let at = stretch_ends(self.bitmap).position(|end| end == bit)?;
         self.tags.get(at).copied()
     }
 }
 
-fn put_run(run: &Run, bytes: &mut Vec<u8>) {
+fn encode_run(run: &Run, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&run.base.to_le_bytes());
-    put_bitmap(run.bitmap, bytes);
+    encode_bitmap(run.bitmap, bytes);
     run.tags.iter().for_each(|tag| bytes.extend_from_slice(&tag.to_le_bytes()));
 }
 
 /// Decodes a bitmap, and rejects an empty one.
-fn some_bit(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
+fn decode_nonempty_bitmap(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
     reader
         .bitmap()
         .and_then(|bits| if bits == 0 { Err(DecodeError::NotCanonical) } else { Ok(bits) })
 }
 
-fn take_run(reader: &mut Reader<'_>) -> Result<Run, DecodeError> {
-    let (base, bitmap) = (reader.u32()?, some_bit(reader)?);
+fn decode_run(reader: &mut Reader<'_>) -> Result<Run, DecodeError> {
+    let (base, bitmap) = (reader.u32()?, decode_nonempty_bitmap(reader)?);
     if bitmap & 1 == 0 || base.checked_add(63 - bitmap.leading_zeros()).is_none() {
         return Err(DecodeError::NotCanonical);
     }
-    let tags = ends(bitmap).map(|_| reader.u32()).collect::<Result<_, _>>()?;
+    let tags = stretch_ends(bitmap).map(|_| reader.u32()).collect::<Result<_, _>>()?;
     Ok(Run { base, bitmap, tags })
 }
 
@@ -163,8 +163,8 @@ fn flags(bits: impl IntoIterator<Item = bool>) -> u8 {
 }
 
 impl Vector {
-    pub(super) fn put(&self, bytes: &mut Vec<u8>) {
-        put_author(self.author, bytes);
+    pub(super) fn encode_to(&self, bytes: &mut Vec<u8>) {
+        encode_author_tag(self.author, bytes);
         let Some(held) = &self.held else { return bytes.push(0) };
         bytes.push(flags([
             true,
@@ -177,17 +177,17 @@ impl Vector {
         ]));
         let Serials { top, bitmap, tag, .. } = held.serials;
         [tag, top].iter().for_each(|two| bytes.extend_from_slice(&two.to_le_bytes()));
-        put_bitmap(bitmap, bytes);
+        encode_bitmap(bitmap, bytes);
         if let Some((certificate, number, tag)) = held.checkpoint {
             bytes.extend_from_slice(&certificate.to_le_bytes());
             bytes.extend_from_slice(&number.to_le_bytes());
             bytes.extend_from_slice(&tag.to_le_bytes());
         }
         held.freeze.iter().for_each(|tag| bytes.extend_from_slice(&tag.to_le_bytes()));
-        held.money.iter().chain(&held.documents).for_each(|run| put_run(run, bytes));
+        held.money.iter().chain(&held.documents).for_each(|run| encode_run(run, bytes));
     }
 
-    pub(super) fn take(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+    pub(super) fn decode_from(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let (author, flags) = (reader.author()?, reader.u8()?);
         let flag = |at: u8| flags >> at & 1 == 1;
         if flags > 0x7f || flags != 0 && !flag(0) {
@@ -206,8 +206,8 @@ impl Vector {
             false => None,
         };
         let freeze = flag(3).then(|| reader.u16()).transpose()?;
-        let money = flag(5).then(|| take_run(reader)).transpose()?;
-        let documents = flag(6).then(|| take_run(reader)).transpose()?;
+        let money = flag(5).then(|| decode_run(reader)).transpose()?;
+        let documents = flag(6).then(|| decode_run(reader)).transpose()?;
         let held =
             AuthorInventory { serials, checkpoint, freeze, proven: flag(4), money, documents };
         Ok(Self { author, held: Some(held) })
@@ -220,7 +220,7 @@ impl Want {
         *self == Self { index: self.index, ..Self::default() }
     }
 
-    pub(super) fn put(&self, bytes: &mut Vec<u8>) {
+    pub(super) fn encode_to(&self, bytes: &mut Vec<u8>) {
         bytes.extend_from_slice(&self.index.to_le_bytes());
         bytes.push(flags([
             self.checkpoint,
@@ -234,17 +234,17 @@ impl Want {
         ]));
         let bitmaps = [self.serials, self.money, self.documents];
         for bitmap in bitmaps.into_iter().filter(|bitmap| *bitmap != 0) {
-            put_bitmap(bitmap, bytes);
+            encode_bitmap(bitmap, bytes);
         }
     }
 
-    pub(super) fn take(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+    pub(super) fn decode_from(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let (index, flags) = (reader.u16()?, reader.u8()?);
         let flag = |at: u8| flags >> at & 1 == 1;
         if flags == 0 {
             return Err(DecodeError::NotCanonical);
         }
-        let mut bitmap = |at| if flag(at) { some_bit(reader) } else { Ok(0) };
+        let mut bitmap = |at| if flag(at) { decode_nonempty_bitmap(reader) } else { Ok(0) };
         let (serials, money, documents) = (bitmap(4)?, bitmap(5)?, bitmap(6)?);
         Ok(Self {
             index,
@@ -274,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_carry_one_tag_for_what_is_linked() {
+    fn run_has_one_tag_per_contiguous_stretch() {
         let run = Run::of([(5, 50), (6, 60), (9, 90), (9, 91), (70, 1)].into_iter()).unwrap();
         assert_eq!(run, Run { base: 5, bitmap: 0b10011, tags: alloc::vec![60, 90] });
         assert_eq!([5, 6, 7, 9].map(|at| run.tag(at)), [None, Some(60), None, Some(90)]);
@@ -304,22 +304,24 @@ mod tests {
     }
 
     #[test]
-    fn vectors_and_wants_have_one_encoding() {
+    fn vector_and_want_encodings_are_canonical() {
         let mut bytes = Vec::new();
-        vectors().iter().for_each(|one| one.put(&mut bytes));
-        assert_eq!(Reader(&bytes).rest(Vector::take), Ok(vectors()));
+        vectors().iter().for_each(|one| one.encode_to(&mut bytes));
+        assert_eq!(Reader(&bytes).rest(Vector::decode_from), Ok(vectors()));
         for flags in [0x80, 2, 0xff] {
-            assert!(Vector::take(&mut Reader(&[1, 0, 0, 0, 0, flags, 0, 0, 0, 0, 0])).is_err());
+            assert!(
+                Vector::decode_from(&mut Reader(&[1, 0, 0, 0, 0, flags, 0, 0, 0, 0, 0])).is_err()
+            );
         }
         let wants = [
             Want { index: 3, checkpoint: true, ..Want::default() },
             Want { index: 700, serials: 9, money: 1 << 40, documents: 1, ..Want::default() },
         ];
         let mut bytes = Vec::new();
-        wants.iter().for_each(|one| one.put(&mut bytes));
-        assert_eq!(Reader(&bytes).rest(Want::take), Ok(wants.to_vec()));
-        assert!(Want::take(&mut Reader(&[0, 0, 0])).is_err(), "nothing wanted");
-        assert!(Want::take(&mut Reader(&[0, 0, 0x20, 2, 1, 0])).is_err(), "bitmap too long");
-        assert!(Want::take(&mut Reader(&[0, 0, 0x10, 0])).is_err(), "empty serials");
+        wants.iter().for_each(|one| one.encode_to(&mut bytes));
+        assert_eq!(Reader(&bytes).rest(Want::decode_from), Ok(wants.to_vec()));
+        assert!(Want::decode_from(&mut Reader(&[0, 0, 0])).is_err(), "nothing wanted");
+        assert!(Want::decode_from(&mut Reader(&[0, 0, 0x20, 2, 1, 0])).is_err(), "bitmap too long");
+        assert!(Want::decode_from(&mut Reader(&[0, 0, 0x10, 0])).is_err(), "empty serials");
     }
 }

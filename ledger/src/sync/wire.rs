@@ -83,19 +83,19 @@ impl Reader<'_> {
 }
 
 /// Writes an author tag as five bytes.
-pub(super) fn put_author(author: u64, bytes: &mut Vec<u8>) {
+pub(super) fn encode_author_tag(author: u64, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&author.to_le_bytes()[..5]);
 }
 
 /// Writes a range as its prefix length and big-endian prefix.
-pub(super) fn put_range(range: &Range, bytes: &mut Vec<u8>) {
+pub(super) fn encode_range(range: &Range, bytes: &mut Vec<u8>) {
     bytes.push(range.bits());
     let prefix = range.first().to_be_bytes();
     bytes.extend_from_slice(&prefix[..usize::from(range.bits().div_ceil(8))]);
 }
 
 /// Writes a bitmap as a length byte and its little-endian bytes, without trailing zero bytes.
-pub(super) fn put_bitmap(bitmap: u64, bytes: &mut Vec<u8>) {
+pub(super) fn encode_bitmap(bitmap: u64, bytes: &mut Vec<u8>) {
     let length = (64 - bitmap.leading_zeros()).div_ceil(8) as usize;
     bytes.push(length as u8);
     bytes.extend_from_slice(&bitmap.to_le_bytes()[..length]);

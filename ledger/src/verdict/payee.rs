@@ -134,20 +134,20 @@ pub enum Judgement {
     NotNow(DeferReason),
 }
 
-enum Exit {
+enum Rejection {
     Refuse(PayeeVerdict),
     NotNow(DeferReason),
 }
 
-impl From<PayeeVerdict> for Exit {
+impl From<PayeeVerdict> for Rejection {
     fn from(verdict: PayeeVerdict) -> Self {
-        Exit::Refuse(verdict)
+        Rejection::Refuse(verdict)
     }
 }
 
-impl From<DeferReason> for Exit {
+impl From<DeferReason> for Rejection {
     fn from(reason: DeferReason) -> Self {
-        Exit::NotNow(reason)
+        Rejection::NotNow(reason)
     }
 }
 
@@ -161,12 +161,12 @@ pub fn judge(case: &Case<'_>) -> Judgement {
 pub fn judge_beside(case: &Case<'_>, held: &[Claim]) -> Judgement {
     match check(case, held) {
         Ok(judgement) => judgement,
-        Err(Exit::Refuse(verdict)) => Judgement::Refuse(verdict),
-        Err(Exit::NotNow(reason)) => Judgement::NotNow(reason),
+        Err(Rejection::Refuse(verdict)) => Judgement::Refuse(verdict),
+        Err(Rejection::NotNow(reason)) => Judgement::NotNow(reason),
     }
 }
 
-fn check(case: &Case<'_>, held: &[Claim]) -> Result<Judgement, Exit> {
+fn check(case: &Case<'_>, held: &[Claim]) -> Result<Judgement, Rejection> {
     let header = case.entry.header();
     let replica = case.replica;
     let bank_time = replica.bank_time(header.author.bank);
@@ -183,7 +183,7 @@ fn check(case: &Case<'_>, held: &[Claim]) -> Result<Judgement, Exit> {
     check_checkpoint(case, author)?;
     check_position(case, author, grant)?;
     check_clock(grant, clock)?;
-    check_held(case, author, held, clock)?;
+    check_known_entries(case, author, held, clock)?;
     let unsettled = check_window(case, author, grant)?;
     if header.amount > grant.offline_cap(unsettled) {
         return Err(DeferReason::Penalty.into());
@@ -196,7 +196,7 @@ fn check(case: &Case<'_>, held: &[Claim]) -> Result<Judgement, Exit> {
     })
 }
 
-fn check_addressed(case: &Case<'_>) -> Result<(), Exit> {
+fn check_addressed(case: &Case<'_>) -> Result<(), Rejection> {
     if case.plaintext.payee() == Some(case.payee) {
         Ok(())
     } else {
@@ -205,18 +205,18 @@ fn check_addressed(case: &Case<'_>) -> Result<(), Exit> {
 }
 
 /// Returns the claim of the preceding header that the payer sent, if it has the same author.
-fn previous(case: &Case<'_>) -> Option<Claim> {
+fn previous_claim(case: &Case<'_>) -> Option<Claim> {
     let header = &case.previous?.header;
     let is_of_author = header.author == case.entry.header().author;
     is_of_author.then(|| Claim::of(header, header.id(&case.replica.network())))
 }
 
-fn check_evidence(case: &Case<'_>, author: &Author, held: &[Claim]) -> Result<(), Exit> {
+fn check_evidence(case: &Case<'_>, author: &Author, held: &[Claim]) -> Result<(), Rejection> {
     let claim = case.entry.claim();
     let contradicted = |claim: &Claim| {
         author.contradicted_by(claim).is_some() || held.iter().any(|held| held.contradicts(claim))
     };
-    let misfit = previous(case).is_some_and(|it| it.contradicts(&claim) || contradicted(&it));
+    let misfit = previous_claim(case).is_some_and(|it| it.contradicts(&claim) || contradicted(&it));
     if author.proof().is_some() || misfit || contradicted(&claim) {
         return Err(PayeeVerdict::RefusedContradiction.into());
     }
@@ -226,7 +226,7 @@ fn check_evidence(case: &Case<'_>, author: &Author, held: &[Claim]) -> Result<()
     Ok(())
 }
 
-fn check_expected(case: &Case<'_>, grant: &Grant, clock: u32) -> Result<(), Exit> {
+fn check_expected(case: &Case<'_>, grant: &Grant, clock: u32) -> Result<(), Rejection> {
     let header = case.entry.header();
     match (case.plaintext, case.expected) {
         (_, Expected::Unknown) => Err(PayeeVerdict::RefusedRequest.into()),
@@ -242,8 +242,9 @@ fn check_expected(case: &Case<'_>, grant: &Grant, clock: u32) -> Result<(), Exit
         (Plaintext::Refund(refund), Expected::Original { currency, unreturned }) => {
             // A refund with amount 0 is funded from the original payment, which only this device's
             // own bank can do. Any other bank rejects it.
-            let moves = header.amount.is_zero() && header.author.bank == case.payee.bank;
-            let stated = moves || header.amount == refund.sum;
+            let is_funded_by_original =
+                header.amount.is_zero() && header.author.bank == case.payee.bank;
+            let stated = is_funded_by_original || header.amount == refund.sum;
             if grant.currency != currency || !stated || refund.sum.is_zero() {
                 return Err(PayeeVerdict::RefusedMismatch.into());
             }
@@ -256,7 +257,7 @@ fn check_expected(case: &Case<'_>, grant: &Grant, clock: u32) -> Result<(), Exit
     }
 }
 
-fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Exit> {
+fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Rejection> {
     let header = case.entry.header();
     if header.spent_total > grant.limit || header.amount > grant.cap {
         return Err(PayeeVerdict::RefusedLimit.into());
@@ -271,7 +272,7 @@ fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Exit> {
 }
 
 /// Checks that the entry is undecided and consistent with the bank's checkpoint.
-fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Exit> {
+fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
     let Some(checkpoint) = checkpoint else { return Ok(()) };
@@ -296,7 +297,7 @@ fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Exit> {
     // The bank may have decided a conflicting entry beyond the frontier, at this position or just
     // before it.
     let other = checkpoint.contradicts(&case.entry.claim())
-        || previous(case).is_some_and(|it| checkpoint.contradicts(&it));
+        || previous_claim(case).is_some_and(|it| checkpoint.contradicts(&it));
     if left_behind || misfit || other {
         return Err(PayeeVerdict::RefusedContradiction.into());
     }
@@ -327,7 +328,7 @@ fn policy_allows(grant: &Grant, plaintext: &Plaintext) -> bool {
 /// The checkpoint's frontier suffices only if the checkpoint is complete, since an incomplete one
 /// does not show whether the frontier closed the grant. All entries before the grant's first
 /// sequence number must also be decided.
-fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(), Exit> {
+fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
     if checkpoint.map_or(0, |it| it.undecided_from()) < grant.first_sequence {
@@ -355,7 +356,12 @@ fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(),
 
 /// Checks the payer's other known entries under unexpired grants. None may conflict with the
 /// checkpoint, and this grant's pending, settled and new spending must fit within its limit.
-fn check_held(case: &Case<'_>, author: &Author, held: &[Claim], clock: u32) -> Result<(), Exit> {
+fn check_known_entries(
+    case: &Case<'_>,
+    author: &Author,
+    held: &[Claim],
+    clock: u32,
+) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
     let live = checkpoint.and_then(|it| it.live(header.serial));
@@ -367,9 +373,9 @@ fn check_held(case: &Case<'_>, author: &Author, held: &[Claim], clock: u32) -> R
         if !counts || !counted.insert(claim.id) {
             continue;
         }
-        match checkpoint.map_or(CheckpointStatus::Open, |it| word(it, claim)) {
+        match checkpoint.map_or(CheckpointStatus::Open, |it| checkpoint_status(it, claim)) {
             CheckpointStatus::Decided => {}
-            CheckpointStatus::Other => return Err(DeferReason::TooManyUnsettled.into()),
+            CheckpointStatus::Conflicting => return Err(DeferReason::TooManyUnsettled.into()),
             CheckpointStatus::Open if claim.serial == header.serial => {
                 let amount = claim.spent_total.minor().saturating_sub(claim.start.minor());
                 promised = promised.saturating_add(amount);
@@ -386,27 +392,27 @@ enum CheckpointStatus {
     Decided,
     Open,
     /// The bank has not seen the entry, and has decided a conflicting one.
-    Other,
+    Conflicting,
 }
 
-fn word(checkpoint: &Checkpoint, claim: &Claim) -> CheckpointStatus {
+fn checkpoint_status(checkpoint: &Checkpoint, claim: &Claim) -> CheckpointStatus {
     let is_decided = claim.sequence() < checkpoint.undecided_from();
     // Checkpoints omit old entries that spend nothing.
     let is_silent = is_decided && claim.start == claim.spent_total;
     if checkpoint.outcome(claim.sequence(), &claim.id).is_some() {
         CheckpointStatus::Decided
     } else if checkpoint.contradicts(claim) {
-        CheckpointStatus::Other
+        CheckpointStatus::Conflicting
     } else if is_silent {
         CheckpointStatus::Decided
     } else if is_decided || claim.start < checkpoint.total(claim.serial) {
-        CheckpointStatus::Other
+        CheckpointStatus::Conflicting
     } else {
         CheckpointStatus::Open
     }
 }
 
-fn check_clock(grant: &Grant, clock: u32) -> Result<(), Exit> {
+fn check_clock(grant: &Grant, clock: u32) -> Result<(), Rejection> {
     if clock < grant.not_before {
         return Err(DeferReason::NotYetInForce.into());
     }
@@ -416,7 +422,7 @@ fn check_clock(grant: &Grant, clock: u32) -> Result<(), Exit> {
     Ok(())
 }
 
-fn check_window(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<u32, Exit> {
+fn check_window(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<u32, Rejection> {
     let sequence = case.entry.header().sequence();
     let trust = case.replica.trust();
     if sequence > author.carry_to(trust) {

@@ -41,7 +41,7 @@ fn converge(a: &mut Node, b: &mut Node) {
 }
 
 #[test]
-fn nothing_is_replayed_on_another_network() {
+fn replay_on_other_network_is_rejected() {
     let elsewhere = network_named("Elsewhere");
     let mut payer = Writer::new(A, 1);
     let (one, two) = (payer.pay(10), payer.sign(payer.at(0, 1, 0, 11), b""));
@@ -65,7 +65,7 @@ fn nothing_is_replayed_on_another_network() {
     };
     let there_signed =
         hundi_ledger::record::sign(&elsewhere.id(), record, &world::root(A)).unwrap();
-    let _ = there.apply(VerifiedItem::Certificate(there_signed), &world::MemoryShelf::default());
+    let _ = there.apply(VerifiedItem::Certificate(there_signed), &world::MemoryStore::default());
     for bytes in &items {
         // Header hashes depend on the network, so a proof (tag 6) may fail to decode because its
         // headers are out of order.
@@ -79,7 +79,7 @@ fn nothing_is_replayed_on_another_network() {
 }
 
 #[test]
-fn nothing_is_replayed_as_another_kind_bank_author_or_grant() {
+fn altered_entry_or_item_tag_fails_verification() {
     let mut payer = Writer::new(A, 1);
     let entry = payer.pay(10);
     let trust = node().replica.trust().clone();
@@ -101,9 +101,9 @@ fn nothing_is_replayed_as_another_kind_bank_author_or_grant() {
 }
 
 #[test]
-fn a_bank_cannot_sign_for_anothers_author() {
+fn bank_cannot_sign_for_foreign_author() {
     let mut node = node();
-    node.take(&certificate(B, 1, &[])).unwrap();
+    node.ingest(&certificate(B, 1, &[])).unwrap();
     let victim = author(A, 1);
     // Records about bank A's author, signed with bank B's key.
     let key = online(B, 1);
@@ -121,56 +121,56 @@ fn a_bank_cannot_sign_for_anothers_author() {
         },
     ];
     for item in &forged {
-        assert_eq!(node.take(item), None, "does not verify");
+        assert_eq!(node.ingest(item), None, "does not verify");
     }
     // Bank B may sign for the same key enrolled at B. That does not affect the author at bank A.
     let other = author(B, 1);
-    assert_eq!(node.take(&grant(other, 0)), Some(Status::Stored));
-    assert_eq!(node.take(&freeze_with(other, |_| {})), Some(Status::Stored));
+    assert_eq!(node.ingest(&grant(other, 0)), Some(Status::Stored));
+    assert_eq!(node.ingest(&freeze_with(other, |_| {})), Some(Status::Stored));
     assert!(node.replica.is_frozen(&other) && !node.replica.is_frozen(&victim));
 }
 
 #[test]
-fn one_key_enrolled_at_two_banks_is_two_authors() {
+fn same_key_at_two_banks_is_two_authors() {
     let mut node = node();
     let (mut here, mut there) = (Writer::new(A, 1), Writer::new(B, 1));
     for item in [certificate(B, 1, &[]), grant(there.id, 0), grant(there.id, 1)] {
-        node.take(&item).unwrap();
+        node.ingest(&item).unwrap();
     }
     let (a, b) = (here.pay(10), there.pay(99));
-    assert_eq!(node.take(&a.bytes), Some(Status::Stored));
-    assert_eq!(node.take(&b.bytes), Some(Status::Stored), "no contradiction across banks");
+    assert_eq!(node.ingest(&a.bytes), Some(Status::Stored));
+    assert_eq!(node.ingest(&b.bytes), Some(Status::Stored), "no contradiction across banks");
     assert!(Proof::new(&id(), &a.entry.verified_header(), &b.entry.verified_header()).is_none());
     let again = there.sign(there.at(0, 1, 0, 98), b"");
-    assert_eq!(node.take(&again.bytes), Some(Status::Cached));
+    assert_eq!(node.ingest(&again.bytes), Some(Status::Cached));
     assert!(node.proven(&there.id) && !node.proven(&here.id));
     assert_eq!(node.core(&here.id), [0]);
 }
 
 #[test]
-fn a_misfit_is_proven_once_the_withheld_middle_arrives() {
+fn withheld_entry_reveals_contradiction_on_arrival() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let (first, middle) = (payer.pay(10), payer.pay(20));
     // This entry links to `middle`, but its spending total does not continue from it.
     let misfit =
         payer.sign(Header { spent_total: amount(45), ..payer.next(Kind::PAYMENT, 1, 5) }, b"");
-    assert_eq!(node.take(&first.bytes), Some(Status::Stored));
-    assert_eq!(node.take(&misfit.bytes), Some(Status::Stored), "nothing to compare it with");
+    assert_eq!(node.ingest(&first.bytes), Some(Status::Stored));
+    assert_eq!(node.ingest(&misfit.bytes), Some(Status::Stored), "nothing to compare it with");
     let applied = node.apply(&middle.bytes).unwrap();
     assert_eq!(applied.proven, Some(payer.id));
     assert!(node.core(&payer.id).is_empty());
 }
 
 #[test]
-fn a_document_and_a_payment_may_have_one_sequence_number() {
+fn document_and_payment_may_share_sequence_number() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let document = payer.sign(payer.next(Kind::DOCUMENT, 0, 0), b"sealed");
     let payment = payer.pay(10);
     assert_eq!(document.claim.sequence(), payment.claim.sequence());
-    assert_eq!(node.take(&payment.bytes), Some(Status::Stored));
-    assert_eq!(node.take(&document.bytes), Some(Status::Stored));
+    assert_eq!(node.ingest(&payment.bytes), Some(Status::Stored));
+    assert_eq!(node.ingest(&document.bytes), Some(Status::Stored));
     assert!(!node.proven(&payer.id));
     let other = payer.sign(Header { time: 7, ..payer.at(0, 0, 0, 0).into_document() }, b"sealed");
     assert_eq!(node.apply(&other.bytes).unwrap().proven, Some(payer.id), "two documents do");
@@ -192,57 +192,57 @@ impl IntoDocument for Header {
 }
 
 #[test]
-fn a_certified_flooder_stops_at_its_window() {
+fn entry_flood_stops_at_carry_window() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let statuses: Vec<Status> = (0..200)
-        .map(|_| node.take(&payer.append(Kind::REFUND, 1, 0, b"").bytes).unwrap())
+        .map(|_| node.ingest(&payer.append(Kind::REFUND, 1, 0, b"").bytes).unwrap())
         .collect();
     let stored = statuses.iter().filter(|status| status.is_new()).count();
     assert_eq!(stored, 41, "0 to carry_to");
     assert!(statuses[41..].iter().all(|status| *status == Status::BeyondWindow));
     let documents = (0..200)
         .map(|_| payer.append(Kind::DOCUMENT, 0, 0, b""))
-        .filter(|one| node.take(&one.bytes).unwrap().is_new());
+        .filter(|one| node.ingest(&one.bytes).unwrap().is_new());
     assert!(documents.count() <= CARRY_WINDOW as usize);
 }
 
 /// The author has a long history, but the relay holds only its newest grant and no checkpoint.
 #[test]
-fn a_flooder_stops_where_only_the_grant_is_held() {
+fn entry_flood_is_bounded_without_checkpoint() {
     let mut node = node();
     let payer = Writer::new(A, 1);
     let newest = grant_with(payer.id, 2, |grant| {
         (grant.first_sequence, grant.carry_to) = (10_000, 10_063);
     });
-    node.take(&newest).unwrap();
+    node.ingest(&newest).unwrap();
     // Use every second sequence number, because adjacent entries would contradict each other.
     let stored = (0..5_000)
         .map(|at| payer.sign(payer.at(at * 2, 0, 0, 0).into_refund(), b""))
-        .filter(|one| node.take(&one.bytes).unwrap().is_new())
+        .filter(|one| node.ingest(&one.bytes).unwrap().is_new())
         .count();
     assert_eq!(stored, 0, "long decided, as the grant's window says");
     let documents = (0..5_000)
         .map(|at| payer.sign(payer.at(at * 2, 0, 0, 0).into_document(), b""))
-        .filter(|one| node.take(&one.bytes).unwrap().is_new())
+        .filter(|one| node.ingest(&one.bytes).unwrap().is_new())
         .count();
     assert!(documents <= CARRY_WINDOW as usize, "{documents}");
 }
 
 #[test]
-fn the_uncertified_are_not_stored() {
+fn items_of_author_without_grant_are_not_stored() {
     let mut node = node();
     let mut stranger = Writer::new(A, 2);
     let before = node.shelf.0.len();
     for _ in 0..50 {
-        assert_eq!(node.take(&stranger.pay(1).bytes), Some(Status::MissingGrant));
+        assert_eq!(node.ingest(&stranger.pay(1).bytes), Some(Status::MissingGrant));
     }
     let pair = [5, 6].map(|minor| stranger.sign(stranger.at(90, 1, 500, minor), b""));
-    assert_eq!(node.take(&proof(&pair[0], &pair[1])), Some(Status::MissingGrant));
-    assert_eq!(node.take(&receipt(stranger.id, 2, 1)), Some(Status::MissingGrant));
+    assert_eq!(node.ingest(&proof(&pair[0], &pair[1])), Some(Status::MissingGrant));
+    assert_eq!(node.ingest(&receipt(stranger.id, 2, 1)), Some(Status::MissingGrant));
     let checkpoint = checkpoint_with(stranger.id, 1, |_| {});
-    assert_eq!(node.take(&checkpoint), Some(Status::MissingGrant));
-    assert_eq!(node.take(&freeze_with(stranger.id, |_| {})), Some(Status::MissingGrant));
+    assert_eq!(node.ingest(&checkpoint), Some(Status::MissingGrant));
+    assert_eq!(node.ingest(&freeze_with(stranger.id, |_| {})), Some(Status::MissingGrant));
     assert_eq!(node.shelf.0.len(), before);
     assert!(node.author(&stranger.id).is_none());
 }
@@ -250,7 +250,7 @@ fn the_uncertified_are_not_stored() {
 /// Invariant I8: any number of contradicting entries costs only one proof and a bounded cache.
 #[test]
 #[ignore = "long: a hundred thousand signatures"]
-fn a_hundred_thousand_contradicting_entries() {
+fn contradicting_entry_flood_uses_bounded_storage() {
     let mut node = node();
     let payer = Writer::new(A, 1);
     let (before, key) = (node.shelf.0.len(), author_key(1));
@@ -285,11 +285,11 @@ fn a_hundred_thousand_contradicting_entries() {
 }
 
 #[test]
-fn receipts_of_one_signer_are_bounded() {
+fn receipts_per_signer_are_bounded() {
     let mut node = node();
     let signer = author(A, 1);
     for content in 0..=255 {
-        assert_eq!(node.take(&receipt(signer, 1, content)), Some(Status::Cached));
+        assert_eq!(node.ingest(&receipt(signer, 1, content)), Some(Status::Cached));
     }
     assert_eq!(node.replica.receipts().count(), CACHE_RECEIPTS_PER_SIGNER_MAX);
     let stored = node.shelf.0.keys().filter(|key| matches!(key, Key::Receipt(..))).count();
@@ -297,7 +297,7 @@ fn receipts_of_one_signer_are_bounded() {
 }
 
 #[test]
-fn two_records_of_one_version_are_a_fault() {
+fn conflicting_bank_records_report_fault_and_converge() {
     let one = author(A, 1);
     let pairs = [
         by_id(certificate(A, 2, &[]), certificate(A, 2, &[(1, 9)])),
@@ -335,7 +335,7 @@ fn two_records_of_one_version_are_a_fault() {
 /// admits the entry, it returns to the replicated core set, as on a node that never saw the first
 /// checkpoint.
 #[test]
-fn what_a_better_record_admits_leaves_the_cache() {
+fn superseding_checkpoint_restores_cached_entry() {
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..3).map(|_| payer.pay(10)).collect();
     for salt in 0..32u8 {
@@ -349,14 +349,14 @@ fn what_a_better_record_admits_leaves_the_cache() {
             continue;
         }
         let (mut a, mut b) = (node(), node());
-        b.take(&admits).unwrap();
+        b.ingest(&admits).unwrap();
         for one in &written {
-            a.take(&one.bytes).unwrap();
-            b.take(&one.bytes).unwrap();
+            a.ingest(&one.bytes).unwrap();
+            b.ingest(&one.bytes).unwrap();
         }
-        a.take(&disputes).unwrap();
+        a.ingest(&disputes).unwrap();
         assert_eq!(a.author(&payer.id).unwrap().cached().count(), 1, "disputed");
-        a.take(&admits).unwrap();
+        a.ingest(&admits).unwrap();
         assert!(a.core(&payer.id).contains(&1));
         converge(&mut a, &mut b);
         assert_eq!(a.core(&payer.id), [0, 1, 2]);
@@ -368,7 +368,7 @@ fn what_a_better_record_admits_leaves_the_cache() {
 /// The payee of an entry that conflicts with a settled one may never reach a gateway. Relays must
 /// therefore cache the entry, even when the checkpoint's carry window has moved past it.
 #[test]
-fn what_contradicts_a_decided_entry_is_carried_in_the_cache() {
+fn entry_contradicting_decided_entry_is_cached() {
     let mut payer = Writer::new(A, 1);
     let mut copy = payer.clone();
     let (first, last) = (payer.pay(10), payer.pay(10));
@@ -381,15 +381,15 @@ fn what_contradicts_a_decided_entry_is_carried_in_the_cache() {
     });
     let mut before = node();
     for item in [&at_name.bytes, &at_frontier.bytes, &decided] {
-        assert_eq!(before.take(item), Some(Status::Stored));
+        assert_eq!(before.ingest(item), Some(Status::Stored));
     }
     let mut after = node();
-    assert_eq!(after.take(&decided), Some(Status::Stored));
+    assert_eq!(after.ingest(&decided), Some(Status::Stored));
     for one in [&at_name, &at_frontier] {
-        assert_eq!(after.take(&one.bytes), Some(Status::Cached));
+        assert_eq!(after.ingest(&one.bytes), Some(Status::Cached));
     }
     for one in [&first, &last] {
-        assert_eq!(after.take(&one.bytes), Some(Status::Decided));
+        assert_eq!(after.ingest(&one.bytes), Some(Status::Decided));
     }
     for node in [&before, &after] {
         let known = node.author(&payer.id).unwrap();
@@ -399,7 +399,7 @@ fn what_contradicts_a_decided_entry_is_carried_in_the_cache() {
 
 /// Invariant I8: the cache stays bounded even if a cloned key contradicts every settled entry.
 #[test]
-fn what_contradicts_decided_entries_is_bounded() {
+fn cache_of_entries_contradicting_checkpoint_is_bounded() {
     let mut payer = Writer::new(A, 1);
     let mut copy = payer.clone();
     let decided: Vec<_> = (0..40).map(|_| payer.pay(1)).collect();
@@ -411,11 +411,11 @@ fn what_contradicts_decided_entries_is_bounded() {
         record.names = names(&settled);
     });
     let mut node = node();
-    node.take(&checkpoint).unwrap();
+    node.ingest(&checkpoint).unwrap();
     for time in 0..40 {
         // The clone's entries form a valid chain: they contradict the checkpoint, but not each
         // other.
-        let status = node.take(&copy.pay(2).bytes);
+        let status = node.ingest(&copy.pay(2).bytes);
         assert_eq!(status == Some(Status::Cached), time < CACHE_ENTRIES_PER_AUTHOR_MAX);
     }
     let known = node.author(&payer.id).unwrap();
@@ -428,7 +428,7 @@ fn what_contradicts_decided_entries_is_bounded() {
 /// Undecided payments that precede a contradiction are paid in full, so they get extra cache slots.
 /// Entries that the bank has already decided get none, however late the contradiction.
 #[test]
-fn a_contradiction_far_above_makes_no_room_for_what_contradicts_decided_entries() {
+fn late_contradiction_does_not_enlarge_cache() {
     let payer = Writer::new(A, 1);
     let decided = 300;
     let checkpoint = checkpoint_with(payer.id, 1, |record| {
@@ -439,17 +439,17 @@ fn a_contradiction_far_above_makes_no_room_for_what_contradicts_decided_entries(
     let pair = [40, 41].map(|minor| payer.sign(payer.at(decided + 9, 1, 500, minor), b""));
     let mut node = node();
     for item in [checkpoint, proof(&pair[0], &pair[1])] {
-        assert_eq!(node.take(&item), Some(Status::Stored));
+        assert_eq!(node.ingest(&item), Some(Status::Stored));
     }
     for sequence in 1..decided {
-        let _ = node.take(&payer.sign(payer.at(sequence, 1, sequence.into(), 1), b"").bytes);
+        let _ = node.ingest(&payer.sign(payer.at(sequence, 1, sequence.into(), 1), b"").bytes);
     }
     let known = node.author(&payer.id).unwrap();
     assert_eq!(known.cached().count(), CACHE_ENTRIES_PER_AUTHOR_MAX);
 }
 
 #[test]
-fn an_entry_out_of_the_core_still_contradicts_one_in_it() {
+fn unadmitted_entry_still_proves_contradiction() {
     let mut payer = Writer::new(A, 1);
     let first = payer.pay(10);
     let settled = payer.pay(10);
@@ -460,7 +460,7 @@ fn an_entry_out_of_the_core_still_contradicts_one_in_it() {
     });
     let mut decided = node();
     for item in [&first.bytes, &named, &other.bytes] {
-        assert_eq!(decided.take(item), Some(Status::Stored));
+        assert_eq!(decided.ingest(item), Some(Status::Stored));
     }
     let applied = decided.apply(&settled.bytes).unwrap();
     assert_eq!(applied.proven, Some(payer.id), "named by the checkpoint, and contradicted");
@@ -468,7 +468,7 @@ fn an_entry_out_of_the_core_still_contradicts_one_in_it() {
     // The first header is beyond the carry window; the second exceeds the grant's limit.
     for header in [payer.at(41, 1, 5, 3), payer.at(7, 1, 5, 1_000)] {
         let mut node = node();
-        node.take(&settled.bytes).unwrap();
+        node.ingest(&settled.bytes).unwrap();
         let applied = node.apply(&payer.sign(header, b"").bytes).unwrap();
         assert_eq!(applied.proven, Some(payer.id));
         assert!(node.proven(&payer.id));
@@ -478,7 +478,7 @@ fn an_entry_out_of_the_core_still_contradicts_one_in_it() {
 /// A faulty root key signs two certificates with the same number. Records signed under the losing
 /// certificate must be dropped, so that nodes converge whether or not they saw it.
 #[test]
-fn a_displaced_certificate_takes_its_records_along() {
+fn replacing_certificate_drops_its_records() {
     let one = author(A, 1);
     let second = online(A, 77);
     let pair = by_id(
@@ -499,12 +499,12 @@ fn a_displaced_certificate_takes_its_records_along() {
 }
 
 #[test]
-fn a_certificate_beyond_the_newest_takes_its_records_along() {
+fn evicting_oldest_certificate_drops_its_records() {
     let one = author(A, 1);
     let last = CERTIFICATES_PER_BANK_MAX as u16 + 1;
     let newest = |node: &mut Node| {
         for number in 2..=last {
-            node.take(&certificate(A, number, &[])).unwrap();
+            node.ingest(&certificate(A, number, &[])).unwrap();
         }
     };
     let later = grant_with(one, 1, |grant| grant.certificate = last);
@@ -512,18 +512,18 @@ fn a_certificate_beyond_the_newest_takes_its_records_along() {
     newest(&mut a);
     newest(&mut b);
     assert!(!a.shelf.0.contains_key(&Key::Certificate(A, 1)), "and its bytes are deleted");
-    b.take(&later).unwrap();
+    b.ingest(&later).unwrap();
     converge(&mut a, &mut b);
     assert_eq!(b.author(&one).unwrap().grants().count(), 1);
 }
 
 #[test]
-fn roles_are_kept_apart() {
+fn issue_and_settle_roles_are_enforced() {
     let one = author(A, 1);
     let role = |roles| certificate_with(A, 1, &[], |record| record.roles = roles);
     let issue = Node::with(&[role(ROLE_ISSUE)]);
     let settle = Node::with(&[role(ROLE_SETTLE)]);
-    let takes = |node: &Node, item: &[u8]| node.clone().take(item).is_some();
+    let takes = |node: &Node, item: &[u8]| node.clone().ingest(item).is_some();
     for (item, issued) in [
         (grant(one, 0), true),
         (freeze_with(one, |_| {}), true),
@@ -538,15 +538,15 @@ fn roles_are_kept_apart() {
 }
 
 #[test]
-fn pruned_entries_are_not_taken_again() {
+fn pruned_entries_are_not_stored_again() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..5).map(|_| payer.pay(10)).collect();
-    written.iter().for_each(|one| assert_eq!(node.take(&one.bytes), Some(Status::Stored)));
-    node.take(&checkpoint_at(payer.id, 1, &written[2].claim)).unwrap();
+    written.iter().for_each(|one| assert_eq!(node.ingest(&one.bytes), Some(Status::Stored)));
+    node.ingest(&checkpoint_at(payer.id, 1, &written[2].claim)).unwrap();
     assert_eq!(node.core(&payer.id), [3, 4]);
     for one in &written[..3] {
-        assert_eq!(node.take(&one.bytes), Some(Status::Decided));
+        assert_eq!(node.ingest(&one.bytes), Some(Status::Decided));
     }
     assert_eq!(node.core(&payer.id), [3, 4]);
     let entries = node.shelf.0.keys().filter(|key| matches!(key, Key::Entry(..))).count();

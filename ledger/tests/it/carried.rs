@@ -1,7 +1,7 @@
 //! Tests of the best-effort cache: which items it retains under flooding, and how sync sessions
 //! offer them to a peer.
 
-use crate::contacts::{ContactOutcome, configs, contact};
+use crate::contacts::{ContactOutcome, configs, run_session};
 use crate::world::{A, Node, Writer, certificate, grant, id, receipt};
 use hundi_ledger::limits::{
     CACHE_ENTRIES_PER_AUTHOR_MAX, CACHE_RECEIPTS_PER_SIGNER_MAX,
@@ -20,7 +20,7 @@ fn node(payer: &Writer) -> Node {
 
 /// Returns a payer, its `payments` honest payments, and `forks` conflicting zero-amount entries
 /// that a key thief signs at the next sequence number.
-fn forked(payments: u32, forks: u32) -> (Writer, Vec<Vec<u8>>, Vec<Vec<u8>>) {
+fn equivocating_payer(payments: u32, forks: u32) -> (Writer, Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let mut payer = Writer::new(A, 1);
     let honest = (0..payments).map(|_| payer.pay(5).bytes).collect();
     let free = |time| Header { time, ..payer.next(Kind::GRANT_REQUEST, 1, 0) };
@@ -33,9 +33,9 @@ fn cached(node: &Node) -> BTreeSet<Vec<u8>> {
 }
 
 #[test]
-fn what_was_promised_before_the_contradiction_finds_a_place() {
+fn payments_before_contradiction_stay_cached() {
     for payments in [6, 39] {
-        let (payer, honest, forks) = forked(payments, 100);
+        let (payer, honest, forks) = equivocating_payer(payments, 100);
         for forks_first in [true, false] {
             let mut node = node(&payer);
             let mut items = [&honest, &forks];
@@ -43,7 +43,7 @@ fn what_was_promised_before_the_contradiction_finds_a_place() {
                 items.reverse();
             }
             items.into_iter().flatten().for_each(|item| {
-                node.take(item);
+                node.ingest(item);
             });
             assert!(node.proven(&payer.id));
             let held = cached(&node);
@@ -61,14 +61,14 @@ fn what_was_promised_before_the_contradiction_finds_a_place() {
 /// The contradiction is at sequence 0, so no payment precedes it. The cache must still prefer
 /// payments to zero-amount entries.
 #[test]
-fn payments_stay_before_entries_that_spend_nothing() {
+fn cache_prefers_payments_to_zero_amount_entries() {
     let payer = Writer::new(A, 1);
-    let (_, honest, _) = forked(10, 0);
+    let (_, honest, _) = equivocating_payer(10, 0);
     let free = |time| Header { time, ..payer.next(Kind::GRANT_REQUEST, 1, 0) };
     let mut node = node(&payer);
     let free = (0..100).map(|time| payer.sign(free(time), b"").bytes);
     free.chain(honest.clone()).for_each(|item| {
-        node.take(&item);
+        node.ingest(&item);
     });
     let held = cached(&node);
     assert_eq!(held.len(), CACHE_ENTRIES_PER_AUTHOR_MAX);
@@ -77,7 +77,7 @@ fn payments_stay_before_entries_that_spend_nothing() {
 
 /// Runs sync sessions on one link until the second node has all of the first node's cached items.
 /// Returns the number of sessions, and panics if `most` are not enough.
-fn contacts_on_one_link(
+fn sync_caches(
     nodes: &mut [Node; 2],
     most: usize,
     config: impl Fn() -> Config,
@@ -87,7 +87,7 @@ fn contacts_on_one_link(
     for count in 1..=most {
         let configs = offered.map(|offered| Config { offered, force: true, ..config() });
         let ContactOutcome { done, offered: now, .. } =
-            contact(nodes, 7, configs, |_, _, message| {
+            run_session(nodes, 7, configs, |_, _, message| {
                 between(message, count);
                 true
             });
@@ -100,26 +100,26 @@ fn contacts_on_one_link(
     panic!("after {most} contacts: {} of {}", cached(&nodes[1]).len(), cached(&nodes[0]).len());
 }
 
-fn open_handed() -> Config {
+fn unlimited() -> Config {
     configs().into_iter().next().unwrap()
 }
 
 /// A peer running an earlier release verifies only three entries per session from a proven double
 /// spender. The entries that it skips must be offered again.
 #[test]
-fn what_a_peer_does_not_look_at_is_offered_again() {
-    let (payer, honest, forks) = forked(20, 20);
+fn entries_skipped_by_peer_are_offered_again() {
+    let (payer, honest, forks) = equivocating_payer(20, 20);
     let mut nodes = [node(&payer), node(&payer)];
     honest.iter().chain(&forks).for_each(|item| {
-        nodes[0].take(item);
+        nodes[0].ingest(item);
     });
     forks.iter().take(2).for_each(|item| {
-        nodes[1].take(item);
+        nodes[1].ingest(item);
     });
     let mut looked = (0, 0);
     let least = honest.len().div_ceil(PROVEN_VERIFICATIONS_PER_SESSION_MAX as usize);
     let known = certificate(A, 1, &[]);
-    let contacts = contacts_on_one_link(&mut nodes, 20, open_handed, |message, contact| {
+    let contacts = sync_caches(&mut nodes, 20, unlimited, |message, contact| {
         if message[0] != TAG_ITEM
             || !matches!(Item::decode(&id(), &message[1..]), Ok(Item::Entry(_)))
         {
@@ -134,7 +134,7 @@ fn what_a_peer_does_not_look_at_is_offered_again() {
     // A current peer verifies all non-contradicting entries, so it gets every payment in one
     // session.
     let mut nodes = [nodes[0].clone(), node(&payer)];
-    contact(&mut nodes, 8, configs(), |_, _, _| true);
+    run_session(&mut nodes, 8, configs(), |_, _, _| true);
     let held = cached(&nodes[1]);
     assert!(honest.iter().all(|item| held.contains(item)));
 }
@@ -142,17 +142,17 @@ fn what_a_peer_does_not_look_at_is_offered_again() {
 /// The contradicting entries use up the peer's per-session verification budget. Entries that it
 /// skips as a result must be offered again.
 #[test]
-fn what_goes_with_a_contradiction_is_brought_all_the_same() {
+fn both_contradicting_branches_reach_peer_cache() {
     for heights in [[8, 8], [12, 4], [3, 9]] {
         let payer = Writer::new(A, 1);
         let mut nodes = [node(&payer), node(&payer)];
         for (node, (height, minor)) in nodes.iter_mut().zip(heights.into_iter().zip([5, 6])) {
             let mut writer = payer.clone();
             for _ in 0..height {
-                assert_eq!(node.take(&writer.pay(minor).bytes), Some(Status::Stored));
+                assert_eq!(node.ingest(&writer.pay(minor).bytes), Some(Status::Stored));
             }
         }
-        let contacts = contacts_on_one_link(&mut nodes, 8, open_handed, |_, _| {});
+        let contacts = sync_caches(&mut nodes, 8, unlimited, |_, _| {});
         println!("{heights:?}: {contacts} contacts");
         assert_eq!(cached(&nodes[1]).len(), heights[0] + heights[1]);
     }
@@ -160,45 +160,45 @@ fn what_goes_with_a_contradiction_is_brought_all_the_same() {
 
 /// Returns two nodes that hold grants for `signers` authors. The first node also holds `receipts`
 /// receipts from each author.
-fn stalls(signers: u32, receipts: usize) -> [Node; 2] {
+fn nodes_with_receipts(signers: u32, receipts: usize) -> [Node; 2] {
     let writers: Vec<Writer> = (0..signers).map(|number| Writer::new(A, number)).collect();
     let grants = writers.iter().map(|writer| grant(writer.id, 0));
     let records: Vec<_> = std::iter::once(certificate(A, 1, &[])).chain(grants).collect();
     let mut nodes = [Node::with(&records), Node::with(&records)];
     for (writer, number) in writers.iter().zip(0..) {
         for content in 0..receipts {
-            nodes[0].take(&receipt(writer.id, number, content as u8));
+            nodes[0].ingest(&receipt(writer.id, number, content as u8));
         }
     }
     nodes
 }
 
 #[test]
-fn what_a_budget_leaves_out_is_offered_again() {
-    let mut nodes = stalls(3, 20);
+fn items_over_session_budget_are_offered_again() {
+    let mut nodes = nodes_with_receipts(3, 20);
     let few = || Config { others_items_max: 7, ..Config::default() };
-    assert_eq!(contacts_on_one_link(&mut nodes, 20, few, |_, _| {}), 60usize.div_ceil(7));
+    assert_eq!(sync_caches(&mut nodes, 20, few, |_, _| {}), 60usize.div_ceil(7));
 }
 
 /// A long-lived relay caches more items than a link can track as already offered.
 #[test]
-fn more_than_a_link_remembers_is_offered_in_turn() {
+fn oversized_cache_is_offered_in_rotation() {
     let signers = CACHE_OFFERED_MAX / CACHE_RECEIPTS_PER_SIGNER_MAX + 6;
-    let mut nodes = stalls(signers as u32, CACHE_RECEIPTS_PER_SIGNER_MAX);
+    let mut nodes = nodes_with_receipts(signers as u32, CACHE_RECEIPTS_PER_SIGNER_MAX);
     let held = nodes[0].replica.cached_len();
     assert!(held > CACHE_OFFERED_MAX + CACHE_OFFERS_MAX);
-    let contacts = contacts_on_one_link(&mut nodes, 20, open_handed, |_, _| {});
+    let contacts = sync_caches(&mut nodes, 20, unlimited, |_, _| {});
     assert!(contacts <= held.div_ceil(CACHE_OFFERS_MAX) + 1, "{contacts} for {held}");
 }
 
 /// In a short session, one signer with many cached receipts must not starve the other signers.
 #[test]
-fn some_of_every_signer_go_first() {
-    let mut nodes = stalls(8, 100);
+fn cached_items_are_interleaved_by_signer() {
+    let mut nodes = nodes_with_receipts(8, 100);
     let [mut first, second] = configs();
     first.force = true;
     let mut items = 0;
-    contact(&mut nodes, 3, [first, second], |_, _, message| {
+    run_session(&mut nodes, 3, [first, second], |_, _, message| {
         items += usize::from(message[0] == TAG_ITEM);
         items <= 24
     });

@@ -35,13 +35,13 @@ pub(crate) struct ContactOutcome {
     pub(crate) offered: [BTreeSet<Key>; 2],
 }
 
-fn open_handed() -> Config {
+fn unlimited() -> Config {
     Config { others_items_max: usize::MAX, ..Config::default() }
 }
 
 /// Runs one sync session. `between` is called before each message is delivered: it may modify the
 /// message or the nodes, or return `false` to cut the link.
-pub(crate) fn contact(
+pub(crate) fn run_session(
     nodes: &mut [Node; 2],
     link: u8,
     configs: [Config; 2],
@@ -100,11 +100,11 @@ pub(crate) fn contact(
 }
 
 pub(crate) fn configs() -> [Config; 2] {
-    [open_handed(), open_handed()]
+    [unlimited(), unlimited()]
 }
 
-pub(crate) fn meet(nodes: &mut [Node; 2], link: u8) -> ContactOutcome {
-    let met = contact(nodes, link, configs(), |_, _, _| true);
+pub(crate) fn sync_pair(nodes: &mut [Node; 2], link: u8) -> ContactOutcome {
+    let met = run_session(nodes, link, configs(), |_, _, _| true);
     assert_eq!(met.errors, []);
     met
 }
@@ -114,13 +114,13 @@ fn grants(numbers: impl Iterator<Item = u32>) -> Vec<Vec<u8>> {
 }
 
 /// Returns two nodes that share `common` authors and each hold `apart` authors of their own.
-fn villages(common: u32, apart: u32) -> [Node; 2] {
+fn node_pair(common: u32, apart: u32) -> [Node; 2] {
     let base: Vec<_> = [certificate(A, 1, &[])].into_iter().chain(grants(0..common)).collect();
     [0, 1].map(|side| {
         let mut node = Node::with(&base);
         let from = common + side * apart;
         grants(from..from + apart).iter().for_each(|item| {
-            node.take(item);
+            node.ingest(item);
         });
         node
     })
@@ -141,7 +141,7 @@ fn branches(fork: u32, heights: [u32; 2]) -> [Vec<Vec<u8>>; 2] {
 /// When two nodes hold diverging logs of any length, both must obtain the double-spend proof at
 /// most one round trip later than honest entries would have synced.
 #[test]
-fn two_branches_are_proven_on_both_sides_whatever_the_heights() {
+fn diverging_logs_yield_proof_on_both_sides() {
     let mut forks = 0;
     for fork in [0, 1, 4, 9] {
         for a in [fork + 1, fork + 2, 12] {
@@ -151,12 +151,12 @@ fn two_branches_are_proven_on_both_sides_whatever_the_heights() {
                 let mut nodes = [0, 1].map(|side: usize| {
                     let mut node = Node::with(&base);
                     written[side].iter().for_each(|item| {
-                        node.take(item);
+                        node.ingest(item);
                     });
                     node
                 });
                 let (mut turns, mut proven_at) = (0, None);
-                let met = contact(&mut nodes, 1, configs(), |nodes, _, message| {
+                let met = run_session(&mut nodes, 1, configs(), |nodes, _, message| {
                     turns += usize::from(message[0] == TAG_TURN);
                     if nodes.iter().all(|node| node.proven(&author(A, 1))) {
                         proven_at.get_or_insert(turns);
@@ -176,25 +176,25 @@ fn two_branches_are_proven_on_both_sides_whatever_the_heights() {
 }
 
 #[test]
-fn gaps_are_filled_and_nothing_held_is_sent() {
+fn sync_sends_only_missing_entries() {
     let base = [certificate(A, 1, &[]), grant(author(A, 1), 0), grant(author(A, 1), 1)];
     let mut writer = Writer::new(A, 1);
     let written: Vec<_> = (0..30).map(|_| writer.pay(1).bytes).collect();
     for seed in 0..40 {
-        let mut dice = SeededRng(seed);
+        let mut rng = SeededRng(seed);
         let mut missing = 0;
         let mut nodes = [Node::with(&base), Node::with(&base)];
         for item in &written {
-            let held = dice.below(4); // 0 or 1: that side lacks the entry
+            let held = rng.below(4); // 0 or 1: that side lacks the entry
             let lack = |side| held == side;
             nodes.iter_mut().zip(0..).for_each(|(node, side)| {
                 if !lack(side) {
-                    node.take(item).unwrap();
+                    node.ingest(item).unwrap();
                 }
             });
             missing += usize::from(held < 2);
         }
-        let met = meet(&mut nodes, seed as u8);
+        let met = sync_pair(&mut nodes, seed as u8);
         assert_eq!(met.done, [Some(true); 2]);
         assert_eq!(met.items, missing, "exactly what is missing");
     }
@@ -203,7 +203,7 @@ fn gaps_are_filled_and_nothing_held_is_sent() {
 /// A later certificate revokes a checkpoint, so the entries that it decided are undecided again and
 /// must sync to a peer that lacks them. Found by the fuzz target `session`.
 #[test]
-fn what_a_checkpoint_without_effect_decided_comes_back() {
+fn entries_under_revoked_checkpoint_sync_again() {
     for side in [0, 1] {
         let mut writer = Writer::new(A, 1);
         let written: Vec<_> = (0..6).map(|_| writer.pay(1)).collect();
@@ -217,23 +217,23 @@ fn what_a_checkpoint_without_effect_decided_comes_back() {
         ];
         let mut nodes = [Node::with(&base), Node::with(&base)];
         for one in &written {
-            assert_eq!(nodes[side].take(&one.bytes), Some(Status::Stored), "nothing is decided");
+            assert_eq!(nodes[side].ingest(&one.bytes), Some(Status::Stored), "nothing is decided");
         }
-        assert_eq!(meet(&mut nodes, 1).done, [Some(true); 2]);
+        assert_eq!(sync_pair(&mut nodes, 1).done, [Some(true); 2]);
         assert_eq!(nodes[1 - side].core(&writer.id), [0, 1, 2, 3, 4, 5]);
     }
 }
 
 /// Runs sessions that are cut after `bytes_max` bytes until the digests match, and returns their
 /// number. Asserts that every session transfers at least one item.
-fn short_contacts(nodes: &mut [Node; 2], bytes_max: usize) -> u8 {
+fn count_short_sessions(nodes: &mut [Node; 2], bytes_max: usize) -> u8 {
     for link in 0..=255 {
         if nodes[0].digest() == nodes[1].digest() {
             return link;
         }
         let held = |nodes: &[Node; 2]| nodes.iter().map(|node| node.shelf.0.len()).sum::<usize>();
         let (before, mut bytes) = (held(nodes), 0);
-        let met = contact(nodes, link, configs(), |_, _, message| {
+        let met = run_session(nodes, link, configs(), |_, _, message| {
             bytes += message.len() + 2;
             bytes <= bytes_max
         });
@@ -244,26 +244,26 @@ fn short_contacts(nodes: &mut [Node; 2], bytes_max: usize) -> u8 {
 }
 
 #[test]
-fn short_contacts_always_gain() {
-    let mut nodes = villages(300, 250);
-    let contacts = short_contacts(&mut nodes, 6_000);
+fn short_sessions_always_make_progress() {
+    let mut nodes = node_pair(300, 250);
+    let contacts = count_short_sessions(&mut nodes, 6_000);
     println!("500 differing authors in {contacts} contacts of 6 kB");
     assert_eq!(nodes[0].replica.elements().count(), 801);
-    let mut nodes = villages(10, 6);
-    short_contacts(&mut nodes, 1_200);
+    let mut nodes = node_pair(10, 6);
+    count_short_sessions(&mut nodes, 1_200);
 }
 
 /// Returns two nodes with the same authors. Only the second node holds each author's payment.
-fn neighbours(authors: u32) -> [Node; 2] {
-    let mut nodes = villages(0, 0);
+fn pair_missing_payments(authors: u32) -> [Node; 2] {
+    let mut nodes = node_pair(0, 0);
     for number in 0..authors {
         let mut writer = Writer::new(A, number);
         for node in &mut nodes {
             [0, 1].iter().for_each(|serial| {
-                node.take(&grant(writer.id, *serial));
+                node.ingest(&grant(writer.id, *serial));
             });
         }
-        nodes[1].take(&writer.pay(5).bytes).unwrap();
+        nodes[1].ingest(&writer.pay(5).bytes).unwrap();
     }
     nodes
 }
@@ -271,18 +271,18 @@ fn neighbours(authors: u32) -> [Node; 2] {
 /// After the first batch, a turn with vectors or wants starts no new range streams until an item
 /// has been sent. A session that is cut early then still makes progress.
 #[test]
-fn the_first_items_come_before_more_ranges() {
+fn items_are_sent_before_further_ranges() {
     let is_first = |message: &[u8]| {
         let prefix = usize::from(message[1]).div_ceil(8);
         message[2 + prefix..4 + prefix] == [0, 0]
     };
     for link in 0..6 {
-        let mut nodes = neighbours(400);
+        let mut nodes = pair_missing_payments(400);
         let (mut items, mut begun, mut named, mut late) = (0, 0, 0, 0);
         let mut looking = false;
         let mut configs = configs();
         configs[0].differs = true;
-        let met = contact(&mut nodes, link, configs, |_, _, message| {
+        let met = run_session(&mut nodes, link, configs, |_, _, message| {
             match message[0] {
                 TAG_ITEM => items += 1,
                 TAG_HAVE | TAG_WANTS => named += 1,
@@ -304,21 +304,21 @@ fn the_first_items_come_before_more_ranges() {
 
 /// A session that is too short for a full sync must still deliver the device's own entries.
 #[test]
-fn own_entries_go_in_the_first_ranges() {
+fn own_entries_sync_first() {
     for side in [0usize, 1] {
         for number in 5_000..5_006 {
-            let mut nodes = villages(100, 200);
+            let mut nodes = node_pair(100, 200);
             let mut writer = Writer::new(A, number);
             for node in &mut nodes {
                 [0, 1].iter().for_each(|serial| {
-                    node.take(&grant(writer.id, *serial));
+                    node.ingest(&grant(writer.id, *serial));
                 });
             }
-            nodes[side].take(&writer.pay(5).bytes).unwrap();
+            nodes[side].ingest(&writer.pay(5).bytes).unwrap();
             let mut configs = configs();
             configs[side].own = [writer.id].into();
             let mut bytes = 0;
-            contact(&mut nodes, number as u8, configs, |_, _, message| {
+            run_session(&mut nodes, number as u8, configs, |_, _, message| {
                 bytes += message.len();
                 bytes < 20_000
             });
@@ -329,14 +329,14 @@ fn own_entries_go_in_the_first_ranges() {
 }
 
 #[test]
-fn symbols_that_come_with_the_opening_save_half_a_round_trip() {
+fn symbols_in_opening_save_half_round_trip() {
     // Counts how often the direction of traffic changes before the last item is sent.
     let changes = |differs| {
-        let mut nodes = villages(1_000, 5);
+        let mut nodes = node_pair(1_000, 5);
         let [mut first, second] = configs();
         first.differs = differs;
         let (mut speaks, mut changes, mut last) = (0, 0, 0);
-        let met = contact(&mut nodes, 9, [first, second], |_, from, message| {
+        let met = run_session(&mut nodes, 9, [first, second], |_, from, message| {
             changes += usize::from(core::mem::replace(&mut speaks, from) != from);
             if message[0] == TAG_ITEM {
                 last = changes;
@@ -347,25 +347,25 @@ fn symbols_that_come_with_the_opening_save_half_a_round_trip() {
         last
     };
     assert_eq!((changes(true), changes(false)), (2, 3));
-    let mut equal = villages(50, 0);
-    let differs = || Config { differs: true, ..open_handed() };
-    let met = contact(&mut equal, 1, [differs(), open_handed()], |_, _, _| true);
+    let mut equal = node_pair(50, 0);
+    let differs = || Config { differs: true, ..unlimited() };
+    let met = run_session(&mut equal, 1, [differs(), unlimited()], |_, _, _| true);
     assert_eq!(met.done, [Some(true); 2], "known wrongly, it costs some symbols");
     assert!(met.metadata < 400);
 }
 
 /// Corrupted reconciliation symbols fail to decode, so the session falls back to comparing ranges.
 #[test]
-fn symbols_that_lie_lead_to_ranges() {
+fn corrupt_symbols_fall_back_to_ranges() {
     for large in [false, true] {
-        let mut nodes = if large { villages(60, 150) } else { villages(300, 7) };
-        let mut dice = SeededRng(7);
-        let met = contact(&mut nodes, 1, configs(), |_, _, message| {
+        let mut nodes = if large { node_pair(60, 150) } else { node_pair(300, 7) };
+        let mut rng = SeededRng(7);
+        let met = run_session(&mut nodes, 1, configs(), |_, _, message| {
             if message[0] == TAG_SYMBOLS {
                 let bits = usize::from(message[1]);
                 let before = 4 + if bits == 0xff { 0 } else { bits.div_ceil(8) };
                 for symbol in message[before..].chunks_mut(SYMBOL_BYTES) {
-                    symbol[0] ^= dice.roll() as u8 | 1;
+                    symbol[0] ^= rng.next_u64() as u8 | 1;
                 }
             }
             true
@@ -381,16 +381,16 @@ fn symbols_that_lie_lead_to_ranges() {
 /// After random bit flips in its messages, a session must not report being in sync unless it is.
 /// The next clean session must complete the sync.
 #[test]
-fn tampered_messages_never_end_in_sync_that_is_not() {
+fn tampering_never_causes_false_in_sync() {
     let (mut ended, mut refused) = (0, 0);
     for seed in 0..120 {
-        let mut dice = SeededRng(seed);
-        let mut nodes = villages(40, 3 + seed as u32 % 60);
-        let met = contact(&mut nodes, 1, configs(), |_, _, message| {
-            if message[0] != TAG_ITEM && dice.one_in(3) {
-                let at = 1 + dice.below(message.len() as u64) as usize;
+        let mut rng = SeededRng(seed);
+        let mut nodes = node_pair(40, 3 + seed as u32 % 60);
+        let met = run_session(&mut nodes, 1, configs(), |_, _, message| {
+            if message[0] != TAG_ITEM && rng.one_in(3) {
+                let at = 1 + rng.below(message.len() as u64) as usize;
                 if let Some(byte) = message.get_mut(at) {
-                    *byte ^= 1 << dice.below(8);
+                    *byte ^= 1 << rng.below(8);
                 }
             }
             true
@@ -401,15 +401,15 @@ fn tampered_messages_never_end_in_sync_that_is_not() {
             ended += 1;
         }
         refused += met.errors.len();
-        assert_eq!(meet(&mut nodes, 2).done, [Some(true); 2]);
+        assert_eq!(sync_pair(&mut nodes, 2).done, [Some(true); 2]);
     }
     assert!(ended > 10 && refused > 20, "{ended} {refused}");
 }
 
 #[test]
-fn streams_without_end_are_cut_off() {
-    let node = villages(50, 0)[0].clone();
-    let mut session = Session::open(true, &[1; 32], &node.replica, &node.shelf, open_handed()).0;
+fn endless_symbol_streams_are_cut_off() {
+    let node = node_pair(50, 0)[0].clone();
+    let mut session = Session::open(true, &[1; 32], &node.replica, &node.shelf, unlimited()).0;
     let mut handle = |bytes: &[u8]| session.handle(bytes, &node.replica, &node.shelf);
     let mut start = 0u16;
     let error = loop {
@@ -425,7 +425,7 @@ fn streams_without_end_are_cut_off() {
     assert_eq!(error, SyncError::TooManySymbols);
     // Endless requests for more symbols get bounded replies and exhaust the work budget.
     let stubborn = |looks_max| {
-        let config = Config { looks_max, ..open_handed() };
+        let config = Config { looks_max, ..unlimited() };
         let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, config);
         let mut handle = |bytes: &[u8]| session.handle(bytes, &node.replica, &node.shelf);
         handle(&[1, 9, 9, 9, 9, 9, 9, 9, 9]).unwrap();
@@ -459,10 +459,10 @@ fn streams_without_end_are_cut_off() {
 /// A small request must not be amplified: symbols are sent only for streams already started, up to
 /// the per-turn limit, and every lookup counts against the work budget.
 #[test]
-fn short_questions_do_not_fetch_long_answers() {
-    let node = villages(50, 0)[0].clone();
+fn small_requests_are_not_amplified() {
+    let node = node_pair(50, 0)[0].clone();
     let opened = |looks_max| {
-        let config = Config { looks_max, ..open_handed() };
+        let config = Config { looks_max, ..unlimited() };
         let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, config);
         let open = [&[1][..], &[9; 8]].concat();
         session.handle(&open, &node.replica, &node.shelf).unwrap();
@@ -487,7 +487,7 @@ fn short_questions_do_not_fetch_long_answers() {
     for message in [vec![13, 1, 0, 0, 0, 0], vec![8, 1, 0, 1, 1, 1, 1, 1, 1, 1, 1]] {
         let mut node = node.clone();
         let writer = Writer::new(A, 1);
-        node.take(&receipt(writer.id, 1, 1)).unwrap();
+        node.ingest(&receipt(writer.id, 1, 1)).unwrap();
         let mut session = opened(2_000);
         let error = (0..200_000).find_map(|at| {
             let message = if at % 400 == 399 { &MORE[..] } else { &message };
@@ -499,17 +499,17 @@ fn short_questions_do_not_fetch_long_answers() {
 
 /// A request with an invalid vector index is ignored, and a repeated request is answered once.
 #[test]
-fn wants_are_answered_once() {
+fn duplicate_item_requests_are_answered_once() {
     let base = [certificate(A, 1, &[]), grant(author(A, 1), 0), grant(author(A, 1), 1)];
     let mut writer = Writer::new(A, 1);
     let written: Vec<_> = (0..6).map(|_| writer.pay(1).bytes).collect();
     let mut nodes = [Node::with(&base), Node::with(&base)];
     written.iter().for_each(|item| {
-        nodes[0].take(item);
+        nodes[0].ingest(item);
     });
-    nodes[1].take(&written[0]).unwrap();
+    nodes[1].ingest(&written[0]).unwrap();
     let mut seen = false;
-    let met = contact(&mut nodes, 1, configs(), |_, from, message| {
+    let met = run_session(&mut nodes, 1, configs(), |_, from, message| {
         if message[0] == TAG_WANTS {
             assert_eq!(from, 1);
             let first = message[1..].to_vec();
@@ -526,9 +526,9 @@ fn wants_are_answered_once() {
 
 /// A session's memory use stays below 1 MiB even when all 6,000 authors differ.
 #[test]
-fn a_session_stays_small_whatever_differs() {
-    let mut nodes = villages(0, 3_000);
-    let met = meet(&mut nodes, 1);
+fn session_memory_is_bounded_for_large_difference() {
+    let mut nodes = node_pair(0, 3_000);
+    let met = sync_pair(&mut nodes, 1);
     println!(
         "6,000 of 6,000 authors differ: {} bytes of session, {} turns, {} bytes of metadata",
         met.memory, met.turns, met.metadata
@@ -541,35 +541,35 @@ fn a_session_stays_small_whatever_differs() {
 /// A peer that floods the session with every message type cannot push its memory use to 1 MiB.
 #[test]
 #[ignore = "long: a peer that talks for long"]
-fn a_talkative_peer_does_not_make_the_session_grow() {
-    let node = villages(3_000, 0)[0].clone();
+fn session_memory_is_bounded_under_message_flood() {
+    let node = node_pair(3_000, 0)[0].clone();
     for initiator in [true, false] {
         let (mut session, _) =
-            Session::open(initiator, &[1; 32], &node.replica, &node.shelf, open_handed());
-        let mut dice = SeededRng(3);
+            Session::open(initiator, &[1; 32], &node.replica, &node.shelf, unlimited());
+        let mut rng = SeededRng(3);
         if !initiator {
             let _ = session.handle(&[1, 9, 9, 9, 9, 9, 9, 9, 9], &node.replica, &node.shelf);
         }
         let (mut taken, mut memory) = (0, 0);
         for at in 0..3_000u32 {
             let mut message = match at % 6 {
-                0 => vec![TAG_SYMBOLS, 16, dice.roll() as u8, dice.roll() as u8, 0, 0],
+                0 => vec![TAG_SYMBOLS, 16, rng.next_u64() as u8, rng.next_u64() as u8, 0, 0],
                 1 => vec![TAG_HAVE, 0],
                 2 => vec![TAG_WANTS],
                 3 => vec![13],
-                4 => vec![TAG_MORE, 16, dice.roll() as u8, dice.roll() as u8, 9, 0],
+                4 => vec![TAG_MORE, 16, rng.next_u64() as u8, rng.next_u64() as u8, 9, 0],
                 _ => MORE.to_vec(),
             };
             match at % 6 {
-                0 => message.extend((0..2 * SYMBOL_BYTES).map(|_| dice.roll() as u8 & 0x7f)),
+                0 => message.extend((0..2 * SYMBOL_BYTES).map(|_| rng.next_u64() as u8 & 0x7f)),
                 1 => (0..1_000).for_each(|_| {
-                    message.extend((0..5).map(|_| dice.roll() as u8));
+                    message.extend((0..5).map(|_| rng.next_u64() as u8));
                     message.push(0);
                 }),
                 2 => (0..500u16).for_each(|at| {
                     message.extend([at as u8, (at >> 8) as u8, 1]);
                 }),
-                3 => message.extend((0..5_000).map(|_| dice.roll() as u8)),
+                3 => message.extend((0..5_000).map(|_| rng.next_u64() as u8)),
                 _ => {}
             }
             match session.handle(&message, &node.replica, &node.shelf) {
@@ -584,11 +584,11 @@ fn a_talkative_peer_does_not_make_the_session_grow() {
 }
 
 #[test]
-fn messages_fit_the_link() {
+fn messages_respect_link_size_limit() {
     for bytes_max in [64, 200, 1_000] {
-        let mut nodes = villages(30, 40);
-        let config = || Config { message_bytes_max: bytes_max, ..open_handed() };
-        let met = contact(&mut nodes, 1, [config(), config()], |_, _, _| true);
+        let mut nodes = node_pair(30, 40);
+        let config = || Config { message_bytes_max: bytes_max, ..unlimited() };
+        let met = run_session(&mut nodes, 1, [config(), config()], |_, _, _| true);
         assert_eq!(met.done, [Some(true); 2]);
         // The message that carries the sketch cannot be split, so it may exceed the limit.
         assert!(met.longest <= bytes_max.max(520), "{} of {bytes_max}", met.longest);
@@ -597,15 +597,15 @@ fn messages_fit_the_link() {
 
 /// Items that arrive from other peers during a session must not cause errors or a wrong result.
 #[test]
-fn gossip_in_the_middle_does_no_harm() {
+fn concurrent_gossip_does_not_break_session() {
     for seed in 0..30 {
-        let mut dice = SeededRng(seed);
-        let mut nodes = villages(80, 20 + seed as u32 * 3);
+        let mut rng = SeededRng(seed);
+        let mut nodes = node_pair(80, 20 + seed as u32 * 3);
         let mut next = 10_000;
-        let met = contact(&mut nodes, seed as u8, configs(), |nodes, _, message| {
-            if message[0] != TAG_ITEM && dice.one_in(2) {
-                let side = dice.below(2) as usize;
-                nodes[side].take(&grant(author(A, next), 0)).unwrap();
+        let met = run_session(&mut nodes, seed as u8, configs(), |nodes, _, message| {
+            if message[0] != TAG_ITEM && rng.one_in(2) {
+                let side = rng.below(2) as usize;
+                nodes[side].ingest(&grant(author(A, next), 0)).unwrap();
                 next += 1;
             }
             true
@@ -613,7 +613,7 @@ fn gossip_in_the_middle_does_no_harm() {
         assert_eq!(met.errors, []);
         let equal = nodes[0].digest() == nodes[1].digest();
         assert!(met.done.iter().all(|done| *done == Some(equal)), "both end, and say what is so");
-        let met = meet(&mut nodes, 100);
+        let met = sync_pair(&mut nodes, 100);
         assert_eq!(met.done, [Some(true); 2]);
     }
 }
@@ -621,7 +621,7 @@ fn gossip_in_the_middle_does_no_harm() {
 /// A peer knows the link's short-id key, so it can craft two authors with colliding tags. The
 /// collision may only delay those authors' sync, and only on that link.
 #[test]
-fn colliding_tags_only_delay() {
+fn author_tag_collision_only_delays_sync() {
     let link = 5;
     let short = blake3::derive_key("hundi v1 sync short id", &[link; 32]);
     let prime = (1u64 << 40) - 87;
@@ -642,17 +642,17 @@ fn colliding_tags_only_delay() {
     let states: [&[usize]; 4] = [&[], &[0], &[1], &[0, 1]];
     for ours in states {
         for theirs in states {
-            let mut nodes = villages(20, 2);
+            let mut nodes = node_pair(20, 2);
             ours.iter().for_each(|at| {
-                nodes[0].take(&twins[*at]);
+                nodes[0].ingest(&twins[*at]);
             });
             theirs.iter().for_each(|at| {
-                nodes[1].take(&twins[*at]);
+                nodes[1].ingest(&twins[*at]);
             });
-            let met = meet(&mut nodes, link);
+            let met = sync_pair(&mut nodes, link);
             let equal = nodes[0].digest() == nodes[1].digest();
             assert_eq!(met.done, [Some(equal); 2], "{ours:?} {theirs:?}");
-            assert_eq!(meet(&mut nodes, link + 1).done, [Some(true); 2]);
+            assert_eq!(sync_pair(&mut nodes, link + 1).done, [Some(true); 2]);
         }
     }
 }
@@ -660,13 +660,13 @@ fn colliding_tags_only_delay() {
 /// Unsolicited or invalid items are passed to the caller for verification and do not end the
 /// session.
 #[test]
-fn items_out_of_turn_are_handed_on_and_judged_there() {
-    let mut nodes = villages(20, 3);
+fn unsolicited_items_do_not_abort_session() {
+    let mut nodes = node_pair(20, 3);
     let stray = grant(author(A, 9_000), 0);
     let mut forged = grant(author(A, 9_001), 0);
     *forged.last_mut().unwrap() ^= 1;
     let mut strays: Vec<_> = [stray.clone(), forged, vec![2, 1, 9], vec![]].into();
-    let met = contact(&mut nodes, 1, configs(), |_, _, message| {
+    let met = run_session(&mut nodes, 1, configs(), |_, _, message| {
         if message[0] == TAG_ITEM
             && let Some(item) = strays.pop()
         {
@@ -677,7 +677,7 @@ fn items_out_of_turn_are_handed_on_and_judged_there() {
     assert_eq!(met.errors, []);
     assert!(met.done.iter().all(Option::is_some));
     assert!(strays.is_empty());
-    assert_eq!(meet(&mut nodes, 2).done, [Some(true); 2]);
+    assert_eq!(sync_pair(&mut nodes, 2).done, [Some(true); 2]);
     let Item::Grant(stray) = Item::decode(&id(), &stray).unwrap() else { panic!() };
     let known: BTreeSet<_> = nodes.iter().map(|node| node.replica.knows(&stray.author)).collect();
     assert_eq!(known, [true].into());

@@ -25,7 +25,7 @@ fn document(entries: &[Vec<u8>]) -> Automerge {
 }
 
 #[test]
-fn what_two_people_edit_apart_travels_in_entries_and_is_one_document() {
+fn concurrent_document_edits_merge_in_any_order() {
     let mut written = Vec::new();
     for number in [1, 2] {
         let mut writer = Writer::new(A, number);

@@ -14,14 +14,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A node that also persists per-author summaries, so that it can be restarted.
 #[derive(Clone, Default)]
-struct Opened {
+struct RestartableNode {
     node: Node,
     summaries: BTreeMap<AuthorId, Vec<u8>>,
 }
 
-impl Opened {
-    fn take(&mut self, bytes: &[u8]) -> Option<Status> {
-        let status = self.node.take(bytes);
+impl RestartableNode {
+    fn ingest(&mut self, bytes: &[u8]) -> Option<Status> {
+        let status = self.node.ingest(bytes);
         for (author, summary) in self.node.replica.take_summaries(usize::MAX) {
             match summary {
                 Some(summary) => drop(self.summaries.insert(author, summary)),
@@ -32,7 +32,7 @@ impl Opened {
     }
 
     /// Simulates a restart: rebuilds the replica from the stored bank records and author summaries.
-    fn open_again(&mut self) {
+    fn restart(&mut self) {
         let mut node = Node { shelf: self.node.shelf.clone(), ..Node::default() };
         let rank = |key: &Key| match key {
             Key::Certificate(..) => Some(0),
@@ -43,7 +43,7 @@ impl Opened {
             self.node.shelf.0.iter().filter_map(|(key, item)| Some((rank(key)?, item))).collect();
         banks.sort_by_key(|(rank, _)| *rank);
         for (_, bytes) in banks {
-            assert_eq!(node.take(bytes), Some(Status::Stored), "a bank's record that was held");
+            assert_eq!(node.ingest(bytes), Some(Status::Stored), "a bank's record that was held");
         }
         assert!(node.replica.take_summaries(usize::MAX).is_empty());
         for (author, summary) in &self.summaries {
@@ -56,7 +56,7 @@ impl Opened {
 }
 
 /// Returns a snapshot of everything that a replica can report without loading an author.
-fn said(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use<> {
+fn summary_snapshot(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use<> {
     let banks = replica.trust().network().definition().banks.iter().map(|bank| bank.number);
     let banks: Vec<_> =
         banks.map(|bank| (replica.bank_time(bank), replica.freezes_epoch(bank))).collect();
@@ -78,8 +78,8 @@ fn said(replica: &Replica) -> impl PartialEq + std::fmt::Debug + use<> {
 }
 
 /// Returns one line per author that describes all of its records, for comparison.
-fn held(node: &Node) -> Vec<String> {
-    let mut told = Vec::new();
+fn author_snapshots(node: &Node) -> Vec<String> {
+    let mut lines = Vec::new();
     node.replica.for_each_author(&node.shelf, |author, known| {
         let entries: Vec<_> = known.entries().collect();
         let cached: Vec<_> = known.cached().collect();
@@ -87,60 +87,63 @@ fn held(node: &Node) -> Vec<String> {
         let certified = known.is_certified(trust, bank_time);
         assert_eq!(certified, node.replica.is_certified(author), "the slot says what is held");
         let grants: Vec<_> = known.grants().map(|held| held.id()).collect();
-        told.push(format!(
+        lines.push(format!(
             "{author:?} {grants:?} {:?} {:?} {} {entries:?} {cached:?}",
             known.checkpoint().map(|held| held.id()),
             known.freeze().map(|held| held.id()),
             known.proof().is_some(),
         ));
     });
-    told
+    lines
 }
 
-fn same(a: &Node, b: &Node, what: &str) {
-    assert!(said(&a.replica) == said(&b.replica), "{what}: what is said of all authors");
-    assert_eq!(held(a), held(b), "{what}: what is held of each");
+fn assert_same_state(a: &Node, b: &Node, what: &str) {
+    assert!(
+        summary_snapshot(&a.replica) == summary_snapshot(&b.replica),
+        "{what}: what is said of all authors"
+    );
+    assert_eq!(author_snapshots(a), author_snapshots(b), "{what}: what is held of each");
     let stored = |node: &Node| -> BTreeSet<_> { node.shelf.0.clone().into_iter().collect() };
     let apart: Vec<_> = stored(a).symmetric_difference(&stored(b)).cloned().collect();
     assert_eq!(apart, [], "{what}: what is stored");
     assert_eq!(a.faults, b.faults, "{what}");
 }
 
-fn run(dice: &mut SeededRng, items: &generate::Items, shuffled: bool, reached: &mut Coverage) {
+fn run(rng: &mut SeededRng, items: &generate::Items, shuffled: bool, reached: &mut Coverage) {
     let mut all: Vec<&Vec<u8>> = items.records.iter().chain(&items.entries).collect();
     if shuffled {
-        dice.shuffle(&mut all);
+        rng.shuffle(&mut all);
     }
     let (mut whole, mut evicting, mut opening) =
-        (Node::default(), Node::default(), Opened::default());
+        (Node::default(), Node::default(), RestartableNode::default());
     for (at, bytes) in items.base.iter().chain(all).enumerate() {
         // Record coverage only on the reference node, which never evicts.
-        generate::take(&mut whole, bytes, reached);
-        evicting.take(bytes);
-        opening.take(bytes);
-        let keep = dice.below(3) as usize;
+        generate::ingest(&mut whole, bytes, reached);
+        evicting.ingest(bytes);
+        opening.ingest(bytes);
+        let keep = rng.below(3) as usize;
         for node in [&mut evicting, &mut opening.node] {
             // Evict twice, because a recently accessed author survives one eviction pass.
             (0..2).for_each(|_| node.replica.evict(keep));
             assert!(node.replica.resident() <= keep);
         }
-        if dice.one_in(6) {
-            opening.open_again();
+        if rng.one_in(6) {
+            opening.restart();
             reached.count("opened again", 1);
         }
         if at % 5 == 0 {
-            same(&whole, &evicting, "evicted");
-            same(&whole, &opening.node, "opened");
+            assert_same_state(&whole, &evicting, "evicted");
+            assert_same_state(&whole, &opening.node, "opened");
         }
     }
-    same(&whole, &evicting, "evicted");
-    same(&whole, &opening.node, "opened");
+    assert_same_state(&whole, &evicting, "evicted");
+    assert_same_state(&whole, &opening.node, "opened");
     reached.count("cached entry", usize::from(whole.replica.cached().next().is_some()));
     reached.count("proven", usize::from(whole.replica.proven().next().is_some()));
     reached.count("frozen", usize::from(whole.replica.frozen().next().is_some()));
 }
 
-const WANTED: [&str; 7] = [
+const REQUIRED_COVERAGE: [&str; 7] = [
     "contradiction found",
     "missing grant",
     "grant lapsed, dropped or bounded",
@@ -151,21 +154,21 @@ const WANTED: [&str; 7] = [
 ];
 
 #[test]
-fn what_is_dropped_from_memory_changes_nothing_in_an_orderly_world() {
-    let reached = over_seeds(40, |dice, reached| {
-        let items = generate::orderly(dice, reached);
-        run(dice, &items, false, reached);
+fn eviction_is_transparent_with_honest_banks() {
+    let reached = over_seeds(40, |rng, reached| {
+        let items = generate::orderly(rng, reached);
+        run(rng, &items, false, reached);
     });
-    reached.expect("orderly", &WANTED);
+    reached.expect("orderly", &REQUIRED_COVERAGE);
 }
 
 #[test]
-fn what_is_dropped_from_memory_changes_nothing_in_any_world() {
-    let reached = over_seeds(60, |dice, reached| {
-        let items = generate::wild(dice, reached);
-        run(dice, &items, true, reached);
+fn eviction_is_transparent_with_faulty_banks() {
+    let reached = over_seeds(60, |rng, reached| {
+        let items = generate::wild(rng, reached);
+        run(rng, &items, true, reached);
     });
-    reached.expect("wild", &WANTED);
+    reached.expect("wild", &REQUIRED_COVERAGE);
     let more = [
         "entry pruned",
         "certificate dropped",
@@ -176,9 +179,9 @@ fn what_is_dropped_from_memory_changes_nothing_in_any_world() {
 }
 
 /// An item store wrapper that records which authors are loaded.
-struct Counting<'a>(&'a Node, std::cell::RefCell<BTreeSet<AuthorId>>);
+struct RecordingStore<'a>(&'a Node, std::cell::RefCell<BTreeSet<AuthorId>>);
 
-impl Shelf for Counting<'_> {
+impl Shelf for RecordingStore<'_> {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         self.0.shelf.item(key)
     }
@@ -192,13 +195,13 @@ impl Shelf for Counting<'_> {
 /// A bulletin loads only the authors whose grants expire by its time. A certificate loads no
 /// authors unless it restricts an earlier certificate.
 #[test]
-fn bank_records_read_only_whom_they_concern() {
+fn bank_records_load_only_affected_authors() {
     let mut node = Node::with(&[certificate(A, 1, &[])]);
     let authors: Vec<AuthorId> = (1..=6).map(|seed| Writer::new(A, seed).id).collect();
     for (at, author) in authors.iter().enumerate() {
-        node.take(&grant_with(*author, 1, |grant| grant.claim_until += at as u32 * 1_000));
+        node.ingest(&grant_with(*author, 1, |grant| grant.claim_until += at as u32 * 1_000));
     }
-    node.take(&freeze_with(authors[3], |_| {}));
+    node.ingest(&freeze_with(authors[3], |_| {}));
     let first = node.author(&authors[0]).unwrap().grants().next().unwrap().claim_until;
     (0..2).for_each(|_| node.replica.evict(0));
     for (bytes, read) in [
@@ -209,7 +212,7 @@ fn bank_records_read_only_whom_they_concern() {
         (certificate(A, 3, &[(1, 60)]), 3),
     ] {
         let before = node.clone();
-        let counting = Counting(&before, Default::default());
+        let counting = RecordingStore(&before, Default::default());
         let item = Item::decode(&network().id(), &bytes).unwrap();
         let item = node.replica.trust().verify(item).unwrap();
         let _ = node.replica.apply(item, &counting);
@@ -217,7 +220,7 @@ fn bank_records_read_only_whom_they_concern() {
         assert_eq!(node.replica.resident(), 0, "who was read for it is dropped again");
         // Bring the item store up to date for the next iteration.
         let mut again = before.clone();
-        again.take(&bytes);
+        again.ingest(&bytes);
         node.shelf = again.shelf;
     }
     assert_eq!(node.replica.authors().len(), 3);
@@ -225,7 +228,7 @@ fn bank_records_read_only_whom_they_concern() {
 
 /// `authors_in` returns exactly the authors whose hashed position lies in the range.
 #[test]
-fn ranges_share_the_authors_out() {
+fn range_query_returns_exactly_its_authors() {
     let positions = Positions::new(&id());
     let mut items = vec![certificate(A, 1, &[])];
     items.extend((1..=40).map(|seed| grant(Writer::new(A, seed).id, 0)));

@@ -7,7 +7,7 @@
 //!   surplus grants.
 
 use crate::world::{
-    A, B, EPOCH, Node, START, SeededRng, Writer, Written, amount, bulletin_with, certificate,
+    A, B, EPOCH, Node, START, SeededRng, SignedEntry, Writer, amount, bulletin_with, certificate,
     certificate_with, checkpoint_with, freeze_with, grant_with, names, online, proof, receipt,
 };
 use hundi_ledger::codec::List;
@@ -86,7 +86,7 @@ const FORMS: [&str; 6] = [
 ];
 
 /// Generates a scenario with honest banks and two to four authors, some of which may double-spend.
-pub(crate) fn orderly(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
+pub(crate) fn orderly(rng: &mut SeededRng, reached: &mut Coverage) -> Items {
     let mut items = Items { base: vec![], records: vec![], entries: vec![] };
     for bank in [A, B] {
         items.base.push(certificate(bank, 1, &[]));
@@ -94,17 +94,17 @@ pub(crate) fn orderly(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
         items.records.push(certificate(bank, 2, &[(1, 50)]));
         items.records.push(certificate(bank, 3, &[(1, 50), (2, 60)]));
     }
-    for number in 0..2 + dice.below(3) as u32 {
-        let bank = if dice.one_in(3) { B } else { A };
-        if dice.one_in(3) {
-            cheat(dice, reached, &mut items, bank, number);
+    for number in 0..2 + rng.below(3) as u32 {
+        let bank = if rng.one_in(3) { B } else { A };
+        if rng.one_in(3) {
+            add_double_spender(rng, reached, &mut items, bank, number);
         } else {
-            honest(dice, reached, &mut items, bank, number);
+            add_honest_author(rng, reached, &mut items, bank, number);
         }
     }
     for bank in [A, B] {
         for epoch in [1, 9, 30] {
-            if dice.one_in(3) {
+            if rng.one_in(3) {
                 let time = START + epoch * EPOCH;
                 items.records.push(bulletin_with(bank, epoch, time, |_| {}));
             }
@@ -114,8 +114,8 @@ pub(crate) fn orderly(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
 }
 
 /// Adds an honest author's grants and log entries, and checkpoints that decide the log in stages.
-fn honest(
-    dice: &mut SeededRng,
+fn add_honest_author(
+    rng: &mut SeededRng,
     reached: &mut Coverage,
     items: &mut Items,
     bank: BankNumber,
@@ -123,62 +123,62 @@ fn honest(
 ) {
     let mut writer = Writer::new(bank, number);
     items.base.push(grant_with(writer.id, 0, |_| {}));
-    let serials = 1 + dice.below(3) as u16;
+    let serials = 1 + rng.below(3) as u16;
     for serial in 1..=serials {
         // Lower serials tend to expire first. The last bulletin is at epoch 30.
-        let claim = START + u32::from(serial) * (5 + dice.below(20) as u32) * EPOCH;
+        let claim = START + u32::from(serial) * (5 + rng.below(20) as u32) * EPOCH;
         items.records.push(grant_with(writer.id, serial, |grant| {
             grant.expiry = START + EPOCH;
             grant.claim_until = claim.max(grant.expiry);
         }));
     }
-    let longest = if dice.one_in(3) { 90 } else { 14 };
-    let length = dice.below(longest);
+    let longest = if rng.one_in(3) { 90 } else { 14 };
+    let length = rng.below(longest);
     let mut serial = 1;
-    let mut written: Vec<Written> = Vec::new();
+    let mut written: Vec<SignedEntry> = Vec::new();
     for _ in 0..length {
         let last = writer.last.map_or(Kind::PAYMENT, |last| last.kind);
-        if serial < serials && (last == Kind::CLOSE || dice.one_in(8)) {
+        if serial < serials && (last == Kind::CLOSE || rng.one_in(8)) {
             serial += 1;
         } else if last == Kind::CLOSE {
             break;
         }
-        let (kind, minor) = match dice.below(9) {
+        let (kind, minor) = match rng.below(9) {
             0 => (Kind::REFUND, 0),
-            1 if dice.one_in(4) => (Kind::CLOSE, 0),
-            2 if dice.one_in(9) => (Kind::PAYMENT, 990),
-            _ => (Kind::PAYMENT, 1 + dice.below(9)),
+            1 if rng.one_in(4) => (Kind::CLOSE, 0),
+            2 if rng.one_in(9) => (Kind::PAYMENT, 990),
+            _ => (Kind::PAYMENT, 1 + rng.below(9)),
         };
         written.push(writer.append(kind, serial, minor, b""));
     }
     let mut papers = Writer::new(bank, number);
-    for _ in 0..dice.below(3) {
+    for _ in 0..rng.below(3) {
         items.entries.push(papers.append(Kind::DOCUMENT, 0, 0, b"sealed").bytes);
     }
-    checkpoints(dice, reached, items, &writer, &written);
+    add_checkpoints(rng, reached, items, &writer, &written);
     items.entries.extend(written.into_iter().map(|one| one.bytes));
-    for epoch in 0..dice.below(3) as u32 {
+    for epoch in 0..rng.below(3) as u32 {
         reached.count("freeze", 1);
         items.records.push(freeze_with(writer.id, |freeze| freeze.epoch = 5 + epoch));
     }
-    if dice.one_in(2) {
-        items.entries.push(receipt(writer.id, number, dice.below(4) as u8));
+    if rng.one_in(2) {
+        items.entries.push(receipt(writer.id, number, rng.below(4) as u8));
     }
 }
 
 /// Adds checkpoints with an advancing settled frontier. An entry listed as settled beyond the
 /// frontier stays settled in later checkpoints.
-fn checkpoints(
-    dice: &mut SeededRng,
+fn add_checkpoints(
+    rng: &mut SeededRng,
     reached: &mut Coverage,
     items: &mut Items,
     writer: &Writer,
-    written: &[Written],
+    written: &[SignedEntry],
 ) {
-    let settled: Vec<bool> = written.iter().map(|_| dice.one_in(4)).collect();
+    let settled: Vec<bool> = written.iter().map(|_| rng.one_in(4)).collect();
     let mut frontier = 0;
-    for version in 1..=dice.below(4) as u32 {
-        frontier += dice.below(12) as usize;
+    for version in 1..=rng.below(4) as u32 {
+        frontier += rng.below(12) as usize;
         let Some(last) = written.get(frontier) else { break };
         let beyond = written.iter().zip(&settled).skip(frontier + 1).filter(|(_, yes)| **yes);
         // The first checkpoint lists nothing beyond its frontier; later ones list all settled
@@ -198,8 +198,8 @@ fn checkpoints(
 }
 
 /// Adds an author that signs contradicting entries. No checkpoint has pruned any of them.
-fn cheat(
-    dice: &mut SeededRng,
+fn add_double_spender(
+    rng: &mut SeededRng,
     reached: &mut Coverage,
     items: &mut Items,
     bank: BankNumber,
@@ -209,11 +209,11 @@ fn cheat(
     items.base.push(grant_with(writer.id, 0, |_| {}));
     items.base.push(grant_with(writer.id, 1, |_| {}));
     items.base.push(grant_with(writer.id, 2, |_| {}));
-    let mut written: Vec<Written> =
-        (0..2 + dice.below(5)).map(|_| writer.append(Kind::PAYMENT, 1, 10, b"")).collect();
-    let form = dice.below(FORMS.len() as u64) as usize;
-    written.extend(contradiction(dice, &mut writer, form));
-    if dice.one_in(3) {
+    let mut written: Vec<SignedEntry> =
+        (0..2 + rng.below(5)).map(|_| writer.append(Kind::PAYMENT, 1, 10, b"")).collect();
+    let form = rng.below(FORMS.len() as u64) as usize;
+    written.extend(contradiction(rng, &mut writer, form));
+    if rng.one_in(3) {
         let last = written.len() - 1;
         let other = written.iter().position(|one| one.claim.contradicts(&written[last].claim));
         if let Some(other) = other {
@@ -226,10 +226,10 @@ fn cheat(
 }
 
 /// Returns entries that contradict the log of `writer`. `form` is an index into [`FORMS`].
-fn contradiction(dice: &mut SeededRng, writer: &mut Writer, form: usize) -> Vec<Written> {
+fn contradiction(rng: &mut SeededRng, writer: &mut Writer, form: usize) -> Vec<SignedEntry> {
     let last = writer.last.unwrap();
     let (next, total) = (last.sequence() + 1, last.spent_total.minor());
-    let far = next + 1 + dice.below(8) as u32;
+    let far = next + 1 + rng.below(8) as u32;
     let one = |header| vec![writer.sign(header, b"")];
     match form {
         0 => {
@@ -254,20 +254,20 @@ fn contradiction(dice: &mut SeededRng, writer: &mut Writer, form: usize) -> Vec<
                 let header = Header { time, ..writer.next(Kind::PAYMENT, 1, 5) };
                 writer.sign(header, b"")
             };
-            (0..3 + dice.below(20) as u32).map(branch).collect()
+            (0..3 + rng.below(20) as u32).map(branch).collect()
         }
     }
 }
 
 /// Generates an [`orderly`] scenario and adds records from faulty or compromised banks.
-pub(crate) fn wild(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
-    let mut items = orderly(dice, reached);
+pub(crate) fn wild(rng: &mut SeededRng, reached: &mut Coverage) -> Items {
+    let mut items = orderly(rng, reached);
     let mut base = core::mem::take(&mut items.base);
     items.records.append(&mut base);
     for bank in [A, B] {
         // Maybe add a certificate that reuses a number with another key, or restricts earlier keys.
-        let number = 1 + dice.below(3) as u16;
-        match dice.below(4) {
+        let number = 1 + rng.below(3) as u16;
+        match rng.below(4) {
             0 => items.records.push(certificate_with(bank, number, &[], |record| {
                 record.key = online(bank, 90).public();
             })),
@@ -275,31 +275,31 @@ pub(crate) fn wild(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
             2 => items.records.push(certificate(bank, 4, &[(1, 6), (2, 0), (3, 0)])),
             _ => {}
         }
-        if dice.one_in(8) {
+        if rng.one_in(8) {
             items.records.extend((5..22).map(|number| certificate(bank, number, &[])));
         }
-        if dice.one_in(4) {
+        if rng.one_in(4) {
             for content in [5, 6] {
                 items.records.push(bulletin_with(bank, 41, START + EPOCH, |bulletin| {
                     bulletin.journal_head = Hash([content; 32]);
                 }));
             }
         }
-        for _ in 0..dice.below(3) {
+        for _ in 0..rng.below(3) {
             // Random bulletins: duplicate epochs, bank time that goes backwards, and restricted
             // certificates.
-            let (epoch, certificate) = (dice.below(40) as u32, 1 + dice.below(3) as u16);
-            let time = START + dice.below(u64::from(epoch) + 1) as u32 * EPOCH;
+            let (epoch, certificate) = (rng.below(40) as u32, 1 + rng.below(3) as u16);
+            let time = START + rng.below(u64::from(epoch) + 1) as u32 * EPOCH;
             items.records.push(bulletin_with(bank, epoch, time, |bulletin| {
                 bulletin.certificate = certificate;
-                bulletin.journal_head = Hash([dice.below(3) as u8; 32]);
+                bulletin.journal_head = Hash([rng.below(3) as u8; 32]);
             }));
         }
     }
     for number in 0..5 {
         for bank in [A, B] {
-            if dice.one_in(2) {
-                at_fault(dice, &mut items, bank, number);
+            if rng.one_in(2) {
+                add_faulty_records(rng, &mut items, bank, number);
             }
         }
     }
@@ -307,24 +307,24 @@ pub(crate) fn wild(dice: &mut SeededRng, reached: &mut Coverage) -> Items {
 }
 
 /// Adds records about one author that an honest bank would never sign.
-fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u32) {
+fn add_faulty_records(rng: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u32) {
     let id = Writer::new(bank, number).id;
-    let any = |dice: &mut SeededRng| (1 + dice.below(3) as u16, dice.below(70) as u32);
-    if dice.one_in(2) {
-        let (serial, signer) = (dice.below(4) as u16, any(dice));
+    let any = |rng: &mut SeededRng| (1 + rng.below(3) as u16, rng.below(70) as u32);
+    if rng.one_in(2) {
+        let (serial, signer) = (rng.below(4) as u16, any(rng));
         items.records.push(grant_with(id, serial, |grant| {
             (grant.certificate, grant.epoch) = signer;
-            grant.claim_until = grant.claim_until.max(START + 90_000) - dice.below(7) as u32;
+            grant.claim_until = grant.claim_until.max(START + 90_000) - rng.below(7) as u32;
             grant.expiry = grant.expiry.min(grant.claim_until);
-            grant.carry_to = dice.below(60) as u32;
+            grant.carry_to = rng.below(60) as u32;
         }));
     }
-    if dice.one_in(8) {
+    if rng.one_in(8) {
         items.records.extend((4..24).map(|serial| grant_with(id, serial, |_| {})));
     }
-    for _ in 0..dice.below(4) {
-        let (signer, version) = (any(dice), 1 + dice.below(3) as u32);
-        let sequence = dice.below(50) as u32;
+    for _ in 0..rng.below(4) {
+        let (signer, version) = (any(rng), 1 + rng.below(3) as u32);
+        let sequence = rng.below(50) as u32;
         let held: Vec<_> = items
             .entries
             .iter()
@@ -335,12 +335,12 @@ fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u
             .collect();
         let honest = held.iter().find(|entry| entry.header().sequence() == sequence);
         let hash = honest.map_or(Hash([2; 32]), |entry| entry.id());
-        let named: Vec<_> = held.iter().filter(|_| dice.one_in(3)).collect();
+        let named: Vec<_> = held.iter().filter(|_| rng.one_in(3)).collect();
         items.records.push(checkpoint_with(id, version, |record| {
             (record.certificate, record.epoch) = signer;
-            record.frontier = dice.one_in(2).then_some(Frontier { sequence, hash });
-            record.carry_to = record.frontier.map_or(dice.below(64) as u32, |frontier| {
-                (frontier.sequence + 64).saturating_sub(dice.below(80) as u32)
+            record.frontier = rng.one_in(2).then_some(Frontier { sequence, hash });
+            record.carry_to = record.frontier.map_or(rng.below(64) as u32, |frontier| {
+                (frontier.sequence + 64).saturating_sub(rng.below(80) as u32)
             });
             let mut list: Vec<_> = named
                 .iter()
@@ -353,19 +353,19 @@ fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u
             list.sort();
             list.dedup_by_key(|name| (name.sequence, name.tag));
             record.names = List::new(list).unwrap();
-            let (total, settled) = (amount(dice.below(99)), amount(0));
+            let (total, settled) = (amount(rng.below(99)), amount(0));
             record.live = List::new(vec![LiveGrant { serial: Serial(1), total, settled }]).unwrap();
         }));
     }
-    if dice.one_in(2) {
-        let signer = any(dice);
+    if rng.one_in(2) {
+        let signer = any(rng);
         items.records.push(freeze_with(id, |freeze| {
             (freeze.certificate, freeze.epoch) = signer;
             freeze.reason = FreezeReason::Decision;
         }));
     }
-    if dice.one_in(4) {
-        let (frontier, salt) = (dice.below(9) as u32, dice.below(4) as u8);
+    if rng.one_in(4) {
+        let (frontier, salt) = (rng.below(9) as u32, rng.below(4) as u8);
         items.records.push(checkpoint_with(id, 4, |_| {}));
         items.records.push(checkpoint_with(id, 4, |record| {
             record.salt = [salt; 16];
@@ -374,7 +374,7 @@ fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u
         // A freeze signed with a stolen key: certificate 1 is valid only up to epoch 50.
         items.records.push(freeze_with(id, |freeze| freeze.epoch = 51));
     }
-    if dice.one_in(4) {
+    if rng.one_in(4) {
         items.records.push(freeze_with(id, |freeze| freeze.reason = FreezeReason::Decision));
         items.records.push(freeze_with(id, |_| {}));
     }
@@ -382,7 +382,7 @@ fn at_fault(dice: &mut SeededRng, items: &mut Items, bank: BankNumber, number: u
 
 /// Builds a node from the base items and about `share` quarters of the others, recording coverage.
 pub(crate) fn node(
-    dice: &mut SeededRng,
+    rng: &mut SeededRng,
     items: &Items,
     share: u64,
     shuffled: bool,
@@ -391,19 +391,19 @@ pub(crate) fn node(
     let mut node = Node::default();
     let mut some: Vec<&Vec<u8>> = Vec::new();
     for list in [&items.records, &items.entries] {
-        some.extend(list.iter().filter(|_| dice.below(4) < share));
+        some.extend(list.iter().filter(|_| rng.below(4) < share));
     }
     if shuffled {
-        dice.shuffle(&mut some);
+        rng.shuffle(&mut some);
     }
     for bytes in items.base.iter().chain(some) {
-        take(&mut node, bytes, reached);
+        ingest(&mut node, bytes, reached);
     }
     node
 }
 
 /// Applies one item to `node` and records the result in the coverage counts.
-pub(crate) fn take(node: &mut Node, bytes: &[u8], reached: &mut Coverage) {
+pub(crate) fn ingest(node: &mut Node, bytes: &[u8], reached: &mut Coverage) {
     let Some(applied) = node.apply(bytes) else {
         return reached.count("does not verify here", 1);
     };

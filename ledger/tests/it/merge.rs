@@ -15,11 +15,11 @@ use hundi_ledger::record::item::Item;
 /// differs.
 fn content(node: &Node) -> Vec<String> {
     let replica = &node.replica;
-    let mut told: Vec<String> =
+    let mut lines: Vec<String> =
         replica.trust().certificates().map(|held| format!("certificate {:?}", held.id())).collect();
     for bank in replica.trust().network().definition().banks.iter() {
         let held = replica.bulletin(bank.number).map(|held| held.id());
-        told.push(format!("bulletin {held:?}"));
+        lines.push(format!("bulletin {held:?}"));
     }
     for author in replica.authors() {
         let known = node.author(author).unwrap();
@@ -28,17 +28,17 @@ fn content(node: &Node) -> Vec<String> {
         }
         let grants: Vec<Hash> = known.grants().map(|held| held.id()).collect();
         let entries: Vec<_> = known.entries().map(|it| (it.kind, it.sequence(), it.id)).collect();
-        told.push(format!(
+        lines.push(format!(
             "{author:?} grants {grants:?} checkpoint {:?} freeze {:?} proven {} entries {entries:?}",
             known.checkpoint().map(|held| held.id()),
             known.freeze().map(|held| held.id()),
             known.proof().is_some(),
         ));
     }
-    told
+    lines
 }
 
-fn same(a: &Node, b: &Node, law: &str) {
+fn assert_same_core(a: &Node, b: &Node, law: &str) {
     assert_eq!(content(a), content(b), "{law}");
     assert_eq!(a.digest(), b.digest(), "{law}: the digest says what the content says");
 }
@@ -46,29 +46,34 @@ fn same(a: &Node, b: &Node, law: &str) {
 fn merged(a: &Node, b: &Node, reached: &mut Coverage) -> Node {
     let mut both = a.clone();
     for item in b.items() {
-        generate::take(&mut both, &item, reached);
+        generate::ingest(&mut both, &item, reached);
     }
     both
 }
 
-fn three(dice: &mut SeededRng, items: &Items, shuffled: bool, reached: &mut Coverage) -> [Node; 3] {
+fn three_nodes(
+    rng: &mut SeededRng,
+    items: &Items,
+    shuffled: bool,
+    reached: &mut Coverage,
+) -> [Node; 3] {
     [0; 3].map(|_| {
-        let share = 1 + dice.below(4);
-        generate::node(dice, items, share, shuffled, reached)
+        let share = 1 + rng.below(4);
+        generate::node(rng, items, share, shuffled, reached)
     })
 }
 
 #[test]
-fn an_orderly_core_is_a_join() {
-    let reached = over_seeds(90, |dice, reached| {
-        let items = generate::orderly(dice, reached);
-        let [a, b, c] = three(dice, &items, false, reached);
-        same(&merged(&a, &a, reached), &a, "idempotent");
+fn merge_satisfies_join_laws_with_honest_banks() {
+    let reached = over_seeds(90, |rng, reached| {
+        let items = generate::orderly(rng, reached);
+        let [a, b, c] = three_nodes(rng, &items, false, reached);
+        assert_same_core(&merged(&a, &a, reached), &a, "idempotent");
         let ab = merged(&a, &b, reached);
-        same(&ab, &merged(&b, &a, reached), "commutative");
-        same(&merged(&ab, &b, reached), &ab, "absorbing what is held");
+        assert_same_core(&ab, &merged(&b, &a, reached), "commutative");
+        assert_same_core(&merged(&ab, &b, reached), &ab, "absorbing what is held");
         let (bc, left) = (merged(&b, &c, reached), merged(&ab, &c, reached));
-        same(&left, &merged(&a, &bc, reached), "associative");
+        assert_same_core(&left, &merged(&a, &bc, reached), "associative");
     });
     let wanted = [
         "freeze",
@@ -92,7 +97,7 @@ fn an_orderly_core_is_a_join() {
 
 /// Sends every node's items to every other node, with random duplication, reordering and loss,
 /// until all digests match.
-fn exchange(dice: &mut SeededRng, nodes: &mut [Node], reached: &mut Coverage) {
+fn exchange(rng: &mut SeededRng, nodes: &mut [Node], reached: &mut Coverage) {
     for round in 0..20 {
         let before: Vec<Hash> = nodes.iter().map(Node::digest).collect();
         if round > 0 && before.iter().all(|digest| *digest == before[0]) {
@@ -105,16 +110,16 @@ fn exchange(dice: &mut SeededRng, nodes: &mut [Node], reached: &mut Coverage) {
                     continue;
                 }
                 let mut items = nodes[from].items();
-                let order = dice.below(3);
+                let order = rng.below(3);
                 if order > 0 {
                     let again = items.clone();
                     items.extend(again);
-                    dice.shuffle(&mut items);
+                    rng.shuffle(&mut items);
                     // Simulate message loss in a third of the exchanges.
                     let keep = if order == 1 { items.len() } else { items.len() * 3 / 4 };
                     items.truncate(keep);
                 }
-                items.iter().for_each(|item| generate::take(&mut nodes[to], item, reached));
+                items.iter().for_each(|item| generate::ingest(&mut nodes[to], item, reached));
             }
         }
     }
@@ -123,17 +128,17 @@ fn exchange(dice: &mut SeededRng, nodes: &mut [Node], reached: &mut Coverage) {
 }
 
 #[test]
-fn any_order_duplication_loss_and_exchange_end_in_one_core() {
-    let reached = over_seeds(90, |dice, reached| {
-        let items = generate::wild(dice, reached);
-        let mut nodes = three(dice, &items, true, reached);
+fn replicas_converge_despite_reordering_and_loss() {
+    let reached = over_seeds(90, |rng, reached| {
+        let items = generate::wild(rng, reached);
+        let mut nodes = three_nodes(rng, &items, true, reached);
         for node in &nodes {
-            same(&merged(node, node, reached), node, "idempotent");
+            assert_same_core(&merged(node, node, reached), node, "idempotent");
         }
-        exchange(dice, &mut nodes, reached);
+        exchange(rng, &mut nodes, reached);
         let [a, b, c] = &nodes;
-        same(a, b, "exchanged");
-        same(b, c, "exchanged");
+        assert_same_core(a, b, "exchanged");
+        assert_same_core(b, c, "exchanged");
     });
     let wanted = [
         "freeze",
@@ -162,13 +167,13 @@ fn any_order_duplication_loss_and_exchange_end_in_one_core() {
 /// An item that arrives before a record that it depends on is dropped, but a later merge restores
 /// it.
 #[test]
-fn orderly_items_in_any_order_end_in_the_core_of_all() {
-    over_seeds(40, |dice, reached| {
-        let items = generate::orderly(dice, reached);
-        let whole = generate::node(dice, &items, 4, false, reached);
-        let mut late = generate::node(dice, &items, 4, true, reached);
+fn shuffled_items_converge_after_merge() {
+    over_seeds(40, |rng, reached| {
+        let items = generate::orderly(rng, reached);
+        let whole = generate::node(rng, &items, 4, false, reached);
+        let mut late = generate::node(rng, &items, 4, true, reached);
         late.merge(&whole);
-        same(&late, &merged(&whole, &late, reached), "late");
+        assert_same_core(&late, &merged(&whole, &late, reached), "late");
     });
 }
 
@@ -176,7 +181,7 @@ fn orderly_items_in_any_order_end_in_the_core_of_all() {
 /// any node that still holds the entry restores it. This is the counter-example in
 /// docs/decisions/0003-merge-replicas-as-a-join.md.
 #[test]
-fn what_a_faulty_bank_prunes_comes_back_from_any_holder() {
+fn wrongly_pruned_entry_is_restored_from_peer() {
     let mut writer = Writer::new(A, 1);
     let base = [certificate(A, 1, &[]), grant(writer.id, 0), grant(writer.id, 1)];
     let entry = writer.pay(10);
@@ -201,8 +206,8 @@ fn what_a_faulty_bank_prunes_comes_back_from_any_holder() {
     let right = merged(&k, &merged(&x, &other, &mut reached), &mut reached);
     assert_eq!((left.core(&writer.id), right.core(&writer.id)), (vec![], vec![0]));
     for holder in [&x, &right] {
-        same(&merged(&left, holder, &mut reached), &right, "healed by any holder");
+        assert_same_core(&merged(&left, holder, &mut reached), &right, "healed by any holder");
     }
     // If no node holds the entry any more, the replicas still agree.
-    same(&left, &merged(&k, &other, &mut reached), "lost to all");
+    assert_same_core(&left, &merged(&k, &other, &mut reached), "lost to all");
 }

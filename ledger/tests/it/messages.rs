@@ -16,7 +16,7 @@ use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 use serde_json::Value;
 
 #[test]
-fn payment_requests() {
+fn payment_requests_match_vectors() {
     let file = file("payments.json");
     for row in rows(&file["requests"]) {
         let uri = row["uri"].as_str().unwrap();
@@ -42,7 +42,7 @@ fn payment_requests() {
 }
 
 #[test]
-fn offers() {
+fn payment_offers_match_vectors() {
     let network = network().id();
     for row in rows(&file("payments.json")["offers"]) {
         let bytes = unhex(&row["bytes"]);
@@ -91,7 +91,7 @@ pub(crate) fn sum(elements: &[[u8; 32]]) -> Vec<u8> {
 }
 
 #[test]
-fn accumulators() {
+fn accumulators_match_vectors() {
     for row in rows(&file("digests.json")["accumulators"]) {
         let elements: Vec<[u8; 32]> = rows(&row["elements"]).iter().map(array).collect();
         let sum = sum(&elements);
@@ -160,13 +160,13 @@ fn check_row(row: &Value, subject: &Subject, element: [u8; 32], link: &[u8; 32])
 }
 
 #[test]
-fn elements_digests_and_fingerprints() {
+fn replica_digests_and_fingerprints_match_vectors() {
     let meeting = messages::meeting(&file("sync.json")["sessions"][0]);
-    let told = meeting.run();
+    let transcript = meeting.run();
     let [first, second] = &meeting.items;
     let nodes = [Node::with(first), Node::with(second)];
     let file = file("digests.json");
-    let nodes = [&nodes[0], &nodes[1], &told.nodes[0]];
+    let nodes = [&nodes[0], &nodes[1], &transcript.nodes[0]];
     assert_eq!(rows(&file["replicas"]).len(), nodes.len());
     for (row, node) in rows(&file["replicas"]).iter().zip(nodes) {
         let replica = &node.replica;

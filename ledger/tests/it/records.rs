@@ -22,7 +22,7 @@ fn samples() -> Vec<(String, Item)> {
 }
 
 #[test]
-fn every_changed_byte_is_refused_or_another_record() {
+fn mutated_record_is_rejected_or_differs() {
     let (network, trust) = (world::network().id(), trust());
     let mut counts: BTreeMap<&str, [u32; 3]> = BTreeMap::new();
     for (name, item) in samples() {
@@ -59,7 +59,7 @@ fn every_changed_byte_is_refused_or_another_record() {
 }
 
 #[test]
-fn every_cut_and_every_added_byte_is_refused_or_another_record() {
+fn truncated_or_extended_record_is_rejected() {
     let (network, trust) = (world::network().id(), trust());
     for (name, item) in samples() {
         let bytes = item.encode();
@@ -82,7 +82,7 @@ fn every_cut_and_every_added_byte_is_refused_or_another_record() {
 }
 
 #[test]
-fn sizes_are_those_of_the_design() {
+fn record_sizes_match_specification() {
     let mut sizes = BTreeMap::new();
     for (name, item) in samples() {
         let length = item.encode().len();

@@ -200,7 +200,7 @@ fn meet(phones: &mut [Phone; 2]) {
 }
 
 #[test]
-fn a_program_of_somebody_elses_pays_and_is_paid() {
+fn released_api_completes_offline_payment() {
     let root = SecretKey::from_seed(&[1; 32]);
     let bank = Bank { number: BANK, root: root.public(), name: Text::new("Bank").unwrap() };
     let network = Network::new(Definition {
@@ -302,7 +302,7 @@ fn a_program_of_somebody_elses_pays_and_is_paid() {
 /// Released phones reject unknown outcomes, deferral reasons and item tags. A variant that is added
 /// here must never be sent to them.
 #[test]
-fn every_word_is_one_that_phones_know() {
+fn wire_enums_have_no_unreleased_variants() {
     let outcome = |outcome| match outcome {
         Outcome::Settled => "settled",
         Outcome::Contested => "contested",

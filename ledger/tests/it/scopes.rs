@@ -1,7 +1,7 @@
 //! Tests of scoped replicas: small devices that replicate only a range of authors, and still sync
 //! with other nodes.
 
-use crate::contacts::{configs, contact, meet};
+use crate::contacts::{configs, run_session, sync_pair};
 use crate::world::{
     A, Node, Writer, author, certificate, checkpoint_with, freeze_with, grant, network, proof,
 };
@@ -18,13 +18,13 @@ fn scoped(scope: Range, kept: &[AuthorId], items: &[Vec<u8>]) -> Node {
     let replica = Replica::scoped(network(), scope, kept);
     let mut node = Node { replica, ..Node::default() };
     items.iter().for_each(|item| {
-        node.take(item);
+        node.ingest(item);
     });
     node
 }
 
 /// Returns grants for the numbered authors, a payment by every third and a freeze of every seventh.
-fn market(numbers: core::ops::Range<u32>) -> Vec<Vec<u8>> {
+fn sample_items(numbers: core::ops::Range<u32>) -> Vec<Vec<u8>> {
     let mut items = vec![certificate(A, 1, &[])];
     for number in numbers {
         let mut writer = Writer::new(A, number);
@@ -39,7 +39,7 @@ fn quarter(at: u64) -> Range {
     Range::new(2, at << 62).unwrap()
 }
 
-fn inside(node: &Node) -> BTreeSet<AuthorId> {
+fn core_authors(node: &Node) -> BTreeSet<AuthorId> {
     let elements = node.replica.elements();
     elements
         .filter_map(|(subject, _)| match subject {
@@ -54,26 +54,26 @@ fn frozen(node: &Node) -> BTreeSet<AuthorId> {
 }
 
 #[test]
-fn the_core_of_a_scope_is_what_lies_in_it() {
-    let items = market(0..200);
+fn scoped_core_holds_only_authors_in_range() {
+    let items = sample_items(0..200);
     let full = Node::with(&items);
     let mut seen = BTreeSet::new();
     for at in 0..4 {
         let node = scoped(quarter(at), &[], &items);
         let positions = Positions::new(&network().id());
-        let of = inside(&node);
+        let of = core_authors(&node);
         assert!(of.iter().all(|author| quarter(at).contains(positions.of(author))));
         assert_eq!(node.replica.core_len(), of.len());
         assert!(of.len() > 20 && seen.is_disjoint(&of));
         seen.extend(of);
         assert_eq!(frozen(&node), frozen(&full), "freezes are everybody's");
     }
-    assert_eq!(seen, inside(&full));
+    assert_eq!(seen, core_authors(&full));
 }
 
 #[test]
-fn scoped_nodes_agree_on_what_lies_in_both() {
-    let items = market(0..300);
+fn scoped_nodes_converge_on_shared_range() {
+    let items = sample_items(0..300);
     let eighth = Range::new(3, 0b101 << 61).unwrap();
     let scopes = [
         (Range::ALL, quarter(1)),
@@ -88,33 +88,33 @@ fn scoped_nodes_agree_on_what_lies_in_both() {
         let parts = [&items[..400], &items[250..]];
         let mut nodes = [scoped(ours, &[], parts[0]), scoped(theirs, &[], &items[..1])];
         parts[1].iter().for_each(|item| {
-            nodes[1].take(item);
+            nodes[1].ingest(item);
         });
         let link = 10 * number as u8;
-        let mut met = meet(&mut nodes, link);
+        let mut met = sync_pair(&mut nodes, link);
         if met.done != [Some(true); 2] {
-            met = meet(&mut nodes, link + 1);
+            met = sync_pair(&mut nodes, link + 1);
         }
         assert_eq!(met.done, [Some(true); 2], "{ours:?} {theirs:?}");
         assert_eq!(frozen(&nodes[0]), frozen(&nodes[1]));
         if let Some(common) = ours.and(&theirs) {
             let positions = Positions::new(&network().id());
             let of = |node: &Node| -> BTreeSet<AuthorId> {
-                let all = inside(node).into_iter();
+                let all = core_authors(node).into_iter();
                 all.filter(|author| common.contains(positions.of(author))).collect()
             };
             assert!(!of(&nodes[0]).is_empty());
             assert_eq!(of(&nodes[0]), of(&nodes[1]));
         }
         // A further session must also end in sync.
-        let met = meet(&mut nodes, link + 2);
+        let met = sync_pair(&mut nodes, link + 2);
         assert_eq!(met.done, [Some(true); 2]);
         println!("{ours:?} and {theirs:?}: {} items again", met.items);
     }
 }
 
 #[test]
-fn what_lies_outside_is_bounded_and_the_kept_stay() {
+fn out_of_scope_eviction_spares_pinned_authors() {
     let kept = author(A, 1);
     let positions = Positions::new(&network().id());
     // Choose a scope that excludes the pinned author.
@@ -124,12 +124,12 @@ fn what_lies_outside_is_bounded_and_the_kept_stay() {
         .map(|number| Writer::new(A, number))
         .find(|writer| !quarter(at).contains(positions.of(&writer.id)))
         .unwrap();
-    node.take(&grant(cheat.id, 0));
-    node.take(&grant(cheat.id, 1));
+    node.ingest(&grant(cheat.id, 0));
+    node.ingest(&grant(cheat.id, 1));
     let pair = [40, 41].map(|minor| cheat.sign(cheat.at(9, 1, 500, minor), b""));
-    assert_eq!(node.take(&proof(&pair[0], &pair[1])), Some(Status::Stored));
+    assert_eq!(node.ingest(&proof(&pair[0], &pair[1])), Some(Status::Stored));
     for number in 1_000..2_000 {
-        node.take(&grant(author(A, number), 0));
+        node.ingest(&grant(author(A, number), 0));
     }
     let outside = node.replica.authors().filter(|author| node.replica.is_outside(author)).count();
     assert_eq!(outside, OUTSIDE_AUTHORS_MAX);
@@ -145,31 +145,31 @@ fn what_lies_outside_is_bounded_and_the_kept_stay() {
 /// A phone forwards a cached out-of-scope entry, with its author's grants, to a node whose scope
 /// includes it. Entries already marked as offered on the link are not sent again.
 #[test]
-fn what_lies_outside_is_carried_in_the_cache() {
+fn out_of_scope_entries_are_relayed_from_cache() {
     let positions = Positions::new(&network().id());
     let mut writers = (0..).map(|number| Writer::new(A, number));
     let mut writer = writers.find(|it| !quarter(0).contains(positions.of(&it.id))).unwrap();
     let base = vec![certificate(A, 1, &[])];
     let mut phone = scoped(quarter(0), &[], &base);
-    phone.take(&grant(writer.id, 0));
-    phone.take(&grant(writer.id, 1));
-    assert_eq!(phone.take(&writer.pay(5).bytes), Some(Status::Cached));
+    phone.ingest(&grant(writer.id, 0));
+    phone.ingest(&grant(writer.id, 1));
+    assert_eq!(phone.ingest(&writer.pay(5).bytes), Some(Status::Cached));
     let mut nodes = [phone, Node::with(&base)];
-    let met = meet(&mut nodes, 1);
+    let met = sync_pair(&mut nodes, 1);
     assert_eq!(met.done, [Some(true); 2]);
     assert_eq!(nodes[1].core(&writer.id), [0]);
     assert_eq!(met.items, 3, "two grants and the entry");
     let mut configs = configs();
     configs[0].offered = nodes[0].replica.cached().map(|(key, _)| key).collect();
     let mut other = [nodes[0].clone(), Node::with(&base)];
-    let met = contact(&mut other, 2, configs, |_, _, _| true);
+    let met = run_session(&mut other, 2, configs, |_, _, _| true);
     assert_eq!((met.done, met.items), ([Some(true); 2], 0));
 }
 
 /// The phone caches two entries of an out-of-scope author: a cloned key's payment at an already
 /// decided sequence number, and a much later payment. Both must reach the peer.
 #[test]
-fn what_disputes_a_decided_entry_hides_no_payment_outside() {
+fn disputed_entry_does_not_block_later_payment() {
     let positions = Positions::new(&network().id());
     let mut writers = (0..).map(|number| Writer::new(A, number));
     let payer = writers.find(|it| !quarter(0).contains(positions.of(&it.id))).unwrap();
@@ -184,11 +184,11 @@ fn what_disputes_a_decided_entry_hides_no_payment_outside() {
     for knows_records in [true, false] {
         let mut phone = scoped(quarter(0), &[], &records);
         for item in [&disputed, &open] {
-            assert_eq!(phone.take(item), Some(Status::Cached));
+            assert_eq!(phone.ingest(item), Some(Status::Cached));
         }
         let known = if knows_records { &records[..] } else { &records[..1] };
         let mut nodes = [phone, Node::with(known)];
-        let met = meet(&mut nodes, 1);
+        let met = sync_pair(&mut nodes, 1);
         assert_eq!(met.done, [Some(true); 2]);
         let cached = nodes[1].replica.cached_len();
         assert_eq!((nodes[1].core(&payer.id), cached), (vec![120], 1), "{knows_records}");
@@ -198,51 +198,51 @@ fn what_disputes_a_decided_entry_hides_no_payment_outside() {
 /// Gives a scoped phone `frozen` freezes and then two payments, all from out-of-scope authors.
 /// Returns the number of cached items, and whether the phone detects a double spend by the first
 /// payer.
-fn carries_beside(frozen: usize) -> (usize, bool) {
+fn cache_after_freezes(frozen: usize) -> (usize, bool) {
     let positions = Positions::new(&network().id());
     let mut outside = (0..)
         .map(|number| Writer::new(A, number))
         .filter(|writer| !quarter(0).contains(positions.of(&writer.id)));
     let mut node = scoped(quarter(0), &[], &[certificate(A, 1, &[])]);
     for writer in outside.by_ref().take(frozen) {
-        node.take(&grant(writer.id, 0));
-        assert_eq!(node.take(&freeze_with(writer.id, |_| {})), Some(Status::Cached));
+        node.ingest(&grant(writer.id, 0));
+        assert_eq!(node.ingest(&freeze_with(writer.id, |_| {})), Some(Status::Cached));
     }
     let mut payers = [outside.next().unwrap(), outside.next().unwrap()];
     let twice = payers[0].clone().pay(6);
     for payer in &mut payers {
-        node.take(&grant(payer.id, 0));
-        node.take(&grant(payer.id, 1));
-        assert_eq!(node.take(&payer.pay(5).bytes), Some(Status::Cached));
+        node.ingest(&grant(payer.id, 0));
+        node.ingest(&grant(payer.id, 1));
+        assert_eq!(node.ingest(&payer.pay(5).bytes), Some(Status::Cached));
     }
     let held = node.replica.cached_len();
-    node.take(&twice.bytes);
+    node.ingest(&twice.bytes);
     (held, node.proven(&payers[0].id))
 }
 
 #[test]
-fn freezes_leave_places_for_those_who_pay() {
+fn freezes_do_not_crowd_out_payers() {
     for frozen in [0, OUTSIDE_AUTHORS_MAX - 2, OUTSIDE_AUTHORS_MAX, 2 * OUTSIDE_AUTHORS_MAX] {
-        assert_eq!(carries_beside(frozen), (2, true), "{frozen} frozen");
+        assert_eq!(cache_after_freezes(frozen), (2, true), "{frozen} frozen");
     }
 }
 
 /// Grants are public, so anyone can flood a phone with them. They must not evict authors that have
 /// cached payments.
 #[test]
-fn who_pays_stays_before_who_is_only_known() {
+fn grant_flood_does_not_evict_payers() {
     let positions = Positions::new(&network().id());
     let mut outside = (0..)
         .map(|number| Writer::new(A, number))
         .filter(|writer| !quarter(0).contains(positions.of(&writer.id)));
     let mut node = scoped(quarter(0), &[], &[certificate(A, 1, &[])]);
     for mut payer in outside.by_ref().take(40) {
-        node.take(&grant(payer.id, 0));
-        node.take(&grant(payer.id, 1));
-        node.take(&payer.pay(5).bytes);
+        node.ingest(&grant(payer.id, 0));
+        node.ingest(&grant(payer.id, 1));
+        node.ingest(&payer.pay(5).bytes);
     }
     for other in outside.take(2 * OUTSIDE_AUTHORS_MAX) {
-        node.take(&grant(other.id, 0));
+        node.ingest(&grant(other.id, 0));
     }
     assert_eq!(node.replica.cached_len(), 40);
     assert_eq!(node.replica.authors().count(), OUTSIDE_AUTHORS_MAX);

@@ -30,7 +30,7 @@ fn as_payee() -> Shared {
 
 /// An independent implementation of body encryption from `docs/protocol/protocol.md`, for crafting
 /// bodies that the ledger would never produce.
-mod by_hand {
+mod reference {
     use super::*;
 
     pub(crate) fn derive(context: &str, parts: &[&[u8]]) -> [u8; 32] {
@@ -65,7 +65,7 @@ mod by_hand {
 }
 
 #[test]
-fn two_readers_open_and_nobody_else() {
+fn only_bank_and_payee_can_decrypt_body() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
     let body = world::sealed(&network, &header, &plaintext);
@@ -94,7 +94,7 @@ fn two_readers_open_and_nobody_else() {
 }
 
 #[test]
-fn another_key_wrapped_for_the_payee_is_settled_by_disclosure() {
+fn receipt_discloses_nonstandard_content_key() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
     // Encrypt with a key that the bank cannot derive, so that only the payee can read the body.
@@ -122,7 +122,7 @@ fn another_key_wrapped_for_the_payee_is_settled_by_disclosure() {
 }
 
 #[test]
-fn a_body_is_bound_to_its_head() {
+fn body_decrypts_only_with_its_own_header() {
     let network = network();
     let plaintext = world::payment_plaintext("same words");
     let (first, second) = (header(4), header(5));
@@ -156,7 +156,7 @@ fn a_body_is_bound_to_its_head() {
 }
 
 #[test]
-fn every_changed_byte_of_a_body_is_noticed() {
+fn body_tampering_is_detected() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
     let body = world::sealed(&network, &header, &plaintext);
@@ -178,7 +178,7 @@ fn every_changed_byte_of_a_body_is_noticed() {
 }
 
 #[test]
-fn one_ciphertext_opens_under_one_key_only() {
+fn ciphertext_opens_under_only_one_key() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
     let body = world::sealed(&network, &header, &plaintext);
@@ -190,7 +190,7 @@ fn one_ciphertext_opens_under_one_key_only() {
             key
         })
         .collect();
-    keys.extend((0..4_000u16).map(|n| by_hand::derive("other keys", &[&n.to_le_bytes()])));
+    keys.extend((0..4_000u16).map(|n| reference::derive("other keys", &[&n.to_le_bytes()])));
     keys.push(right);
     let opens: Vec<[u8; 32]> = keys
         .into_iter()
@@ -203,17 +203,17 @@ fn one_ciphertext_opens_under_one_key_only() {
 /// This test finds 16-bit collisions and checks that the full-length commitment rejects them.
 #[test]
 #[ignore = "long: a search"]
-fn a_search_that_breaks_a_short_check_fails_at_the_whole_one() {
+fn partial_commitment_collision_is_rejected() {
     let (network, header) = (network(), header(4));
     let (for_bank, for_payee) = ([0x41; 32], [0x42; 32]);
     let payee = world::payee().to_bytes();
     let mut found = 0;
     for n in 0..400_000u32 {
         let text = world::payment_plaintext(&format!("memo {n:08}")).encode();
-        let iv = by_hand::iv(&for_bank, &header, &payee, &text);
-        let sealed = by_hand::stream(&for_bank, &iv, &text);
-        let under_other = by_hand::stream(&for_payee, &iv, &sealed);
-        let other_iv = by_hand::iv(&for_payee, &header, &[0; 34], &under_other);
+        let iv = reference::iv(&for_bank, &header, &payee, &text);
+        let sealed = reference::stream(&for_bank, &iv, &text);
+        let under_other = reference::stream(&for_payee, &iv, &sealed);
+        let other_iv = reference::iv(&for_payee, &header, &[0; 34], &under_other);
         if iv[..2] != other_iv[..2] {
             continue;
         }
@@ -230,29 +230,29 @@ fn a_search_that_breaks_a_short_check_fails_at_the_whole_one() {
 }
 
 #[test]
-fn what_opens_to_nonsense_is_final_and_what_does_not_open_is_not() {
+fn invalid_plaintext_is_distinguished_from_wrong_key() {
     let (network, header) = (network(), header(4));
     let key = world::bank_content_key(&network, &header);
     let payee = world::payee().to_bytes();
-    let nonsense = by_hand::body(&key.to_bytes(), &header, &[0; 34], b"no plaintext at all");
+    let nonsense = reference::body(&key.to_bytes(), &header, &[0; 34], b"no plaintext at all");
     let opened = seal::open(&network, &header, &nonsense, &key);
     assert!(matches!(opened, Err(OpenError::Plaintext(_))), "{opened:?}");
     // An undecodable plaintext that commits to a non-zero payee fails the commitment check.
-    let nonsense = by_hand::body(&key.to_bytes(), &header, &payee, b"no plaintext at all");
+    let nonsense = reference::body(&key.to_bytes(), &header, &payee, b"no plaintext at all");
     assert_eq!(seal::open(&network, &header, &nonsense, &key), Err(OpenError::Commitment));
     // A valid plaintext fails the check if it commits to a payee other than the one it contains.
     let text = world::payment_plaintext("memo").encode();
     let other = world::author(1, "payee").to_bytes();
     for wrong in [other, [0; 34]] {
-        let body = by_hand::body(&key.to_bytes(), &header, &wrong, &text);
+        let body = reference::body(&key.to_bytes(), &header, &wrong, &text);
         assert_eq!(seal::open(&network, &header, &body, &key), Err(OpenError::Commitment));
     }
-    let body = by_hand::body(&key.to_bytes(), &header, &payee, &text);
+    let body = reference::body(&key.to_bytes(), &header, &payee, &text);
     assert!(seal::open(&network, &header, &body, &key).is_ok());
 }
 
 #[test]
-fn a_grant_request_is_for_the_bank_alone() {
+fn only_bank_can_decrypt_grant_request() {
     let network = network();
     let entries = world::entries(&network);
     let (header, body) = (entries[0].entry.header(), entries[0].entry.body());
@@ -270,7 +270,7 @@ fn a_grant_request_is_for_the_bank_alone() {
 }
 
 #[test]
-fn a_secret_that_everybody_knows_is_refused() {
+fn small_order_sealing_keys_are_rejected() {
     for (name, key) in crafted::small_order_sealing_keys() {
         for who in ["payer", "bank_1"] {
             assert!(sealing(who).agree(&key).is_err(), "{name}");
@@ -279,7 +279,7 @@ fn a_secret_that_everybody_knows_is_refused() {
 }
 
 #[test]
-fn a_receipt_speaks_for_its_signer_its_bank_and_its_entry_only() {
+fn receipt_is_bound_to_signer_bank_and_entry() {
     let network = network();
     let key = ContentKey::from_bytes([0x43; 32]);
     let shared = || sealing("payee").agree(&sealing("bank_1").public()).unwrap();

@@ -16,14 +16,14 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 #[test]
-fn sessions_run_byte_for_byte_as_told() {
+fn session_transcripts_match_vectors() {
     let file = file("sync.json");
     let mut seen = BTreeSet::new();
     for row in rows(&file["sessions"]) {
         let name = row["name"].as_str().unwrap();
-        let told = messages::meeting(row).run();
+        let actual = messages::meeting(row).run();
         let transcript = rows(&row["transcript"]);
-        for (at, (line, (from, bytes))) in transcript.iter().zip(&told.messages).enumerate() {
+        for (at, (line, (from, bytes))) in transcript.iter().zip(&actual.messages).enumerate() {
             assert_eq!(line["from"], SIDES[*from], "{name}, message {at}");
             assert_eq!(*bytes, unhex(&line["bytes"]), "{name}, message {at}");
             let end = line["fields"]["end"].as_str().unwrap_or_default();
@@ -33,15 +33,15 @@ fn sessions_run_byte_for_byte_as_told() {
                 seen.insert((line["message"].as_str().unwrap().to_string(), split.to_string()));
             }
         }
-        assert_eq!(transcript.len(), told.messages.len(), "{name}");
+        assert_eq!(transcript.len(), actual.messages.len(), "{name}");
         for (at, side) in SIDES.iter().enumerate() {
-            let [before, after] = [told.digests[0][at], told.digests[1][at]];
+            let [before, after] = [actual.digests[0][at], actual.digests[1][at]];
             assert_eq!(hex(before.0), row[side]["digest_before"], "{name}");
             assert_eq!(hex(after.0), row[side]["digest_after"], "{name}");
-            assert_eq!(told.in_sync[at], row[side]["in_sync"].as_bool(), "{name}");
+            assert_eq!(actual.in_sync[at], row[side]["in_sync"].as_bool(), "{name}");
         }
         let equal = row[SIDES[0]]["digest_after"] == row[SIDES[1]]["digest_after"];
-        assert_eq!(told.in_sync, [Some(equal); 2], "{name}");
+        assert_eq!(actual.in_sync, [Some(equal); 2], "{name}");
     }
     let every = ["open", "open more", "have", "item", "symbols", "more", "cache", "cache ask"];
     for message in every.into_iter().chain(["wants", "banks", "head ask", "equal"]) {
@@ -55,13 +55,13 @@ fn sessions_run_byte_for_byte_as_told() {
 }
 
 /// Independently recomputes the messages of one session side from that node's current state.
-struct Second<'a> {
+struct MessageChecker<'a> {
     link: [u8; 32],
     own: &'a [AuthorId],
     node: &'a Node,
 }
 
-impl Second<'_> {
+impl MessageChecker<'_> {
     fn key(&self, purpose: &str) -> [u8; 32] {
         messages::session_key(purpose, &self.link)
     }
@@ -141,7 +141,10 @@ impl Second<'_> {
                     let known = known.find(|(id, _)| self.tag(id) == array(&vector["author"]));
                     let known = known
                         .map(|(id, _)| self.node.replica.author(&id, &self.node.shelf).unwrap());
-                    assert_eq!(known.map_or(Value::Null, |of| self.held(of)), vector["held"]);
+                    assert_eq!(
+                        known.map_or(Value::Null, |of| self.expected_vector(of)),
+                        vector["held"]
+                    );
                 }
             }
             "banks" => rows(&fields["banks"]).iter().for_each(|bank| self.check_bank(bank)),
@@ -196,7 +199,7 @@ impl Second<'_> {
     }
 
     /// Returns the expected JSON of an author's state vector, as sent in a `have` message.
-    fn held(&self, author: &Author) -> Value {
+    fn expected_vector(&self, author: &Author) -> Value {
         let ids: Vec<Hash> = author.grants().map(|grant| grant.id()).collect();
         let serials: Vec<u16> = author.grants().map(|grant| grant.serial.0).collect();
         let top = serials.last().copied().unwrap_or(0);
@@ -279,7 +282,7 @@ fn bitmap(bits: u64) -> String {
 }
 
 #[test]
-fn messages_say_what_their_sender_holds() {
+fn message_fields_match_sender_state() {
     let file = file("sync.json");
     let mut checked = BTreeSet::new();
     for row in rows(&file["sessions"]) {
@@ -288,9 +291,9 @@ fn messages_say_what_their_sender_holds() {
         meeting.run_watched(|side, node, _| {
             let line = lines.next().unwrap();
             let own = &meeting.own[side];
-            let second = Second { link: meeting.handshake_hash, own, node };
+            let checker = MessageChecker { link: meeting.handshake_hash, own, node };
             let message = line["message"].as_str().unwrap();
-            if second.check(side, message, &line["fields"]) {
+            if checker.check(side, message, &line["fields"]) {
                 checked.insert(message.to_string());
             }
         });
@@ -303,10 +306,10 @@ fn messages_say_what_their_sender_holds() {
 }
 
 #[test]
-fn messages_that_are_none_end_a_session() {
+fn malformed_message_ends_session() {
     let file = file("sync.json");
     let replica = Replica::new(network());
-    let shelf = crate::world::MemoryShelf::default();
+    let shelf = crate::world::MemoryStore::default();
     let session = || Session::open(false, &[1; 32], &replica, &shelf, Config::default()).0;
     let too_long = [vec![3, 0], vec![0; MESSAGE_BYTES_MAX]].concat();
     let refused =

@@ -33,7 +33,7 @@ fn permutations<T: Copy>(items: &mut [T], from: usize, visit: &mut impl FnMut(&[
 }
 
 #[test]
-fn a_batch_of_one_row_among_neighbours_is_that_rows_verdict() {
+fn crafted_signature_decides_batch_at_any_position() {
     for row in rows() {
         assert_eq!(
             verify(&row.key, &row.message, &row.signature).is_ok(),
@@ -53,7 +53,7 @@ fn a_batch_of_one_row_among_neighbours_is_that_rows_verdict() {
 }
 
 #[test]
-fn a_verifier_that_remembers_a_key_has_the_same_verdict() {
+fn key_cache_does_not_change_result() {
     let rows = rows();
     let mut verifier = Verifier::default();
     for row in &rows {
@@ -73,7 +73,7 @@ fn a_verifier_that_remembers_a_key_has_the_same_verdict() {
 }
 
 #[test]
-fn what_was_verified_ahead_has_the_same_verdict() {
+fn verify_ahead_does_not_change_result() {
     for row in rows() {
         let items = [honest(1), triple(&row), honest(2)];
         let mut verifier = Verifier::default();
@@ -92,7 +92,7 @@ fn what_was_verified_ahead_has_the_same_verdict() {
 }
 
 #[test]
-fn what_is_remembered_has_the_same_verdict() {
+fn result_cache_does_not_change_result() {
     let mut verifier = Verifier::remembering();
     for row in rows() {
         let items = [honest(1), triple(&row), honest(2)];
@@ -118,7 +118,7 @@ fn what_is_remembered_has_the_same_verdict() {
 }
 
 #[test]
-fn every_order_of_mixed_rows_has_the_verdict_of_the_worst() {
+fn batch_result_is_independent_of_order() {
     let rows = rows();
     let mut batches = 0;
     // Batch each row with three others, seven rows apart, to mix valid and invalid signatures.
@@ -139,7 +139,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn any_batch_agrees_with_its_singles(
+    fn batch_verification_matches_single(
         chosen in prop::collection::vec(any::<prop::sample::Index>(), 0..24),
         seed in any::<[u8; 32]>(),
         only_valid in any::<bool>(),
@@ -151,7 +151,7 @@ proptest! {
     }
 
     #[test]
-    fn random_bytes_are_refused_alike(key in any::<[u8; 32]>(), half in any::<[u8; 32]>()) {
+    fn single_and_batch_agree_on_random_input(key in any::<[u8; 32]>(), half in any::<[u8; 32]>()) {
         let item = (PublicKey(key), Hash(half), Signature([7; 64]));
         let single = verify(&item.0, &item.1, &item.2);
         prop_assert_eq!(verify_batch(&[item], half), single);
@@ -172,7 +172,7 @@ fn dalek(row: &Row) -> Option<[bool; 3]> {
 }
 
 #[test]
-fn the_rows_bite_another_verifier() {
+fn crafted_signatures_expose_dalek_inconsistency() {
     let split: Vec<String> = rows()
         .iter()
         .filter(|row| {
@@ -190,7 +190,7 @@ fn the_rows_bite_another_verifier() {
 }
 
 #[test]
-fn an_entry_with_a_crafted_signature_is_one_thing_to_phone_and_gateway() {
+fn torsion_signed_entries_verify_singly_and_batched() {
     let network = world::network().id();
     let entries = world::entries(&network);
     let payer = world::signing("payer").to_seed();
@@ -219,7 +219,7 @@ fn an_entry_with_a_crafted_signature_is_one_thing_to_phone_and_gateway() {
 }
 
 #[test]
-fn keys_that_could_misbehave_are_refused_at_enrolment() {
+fn weak_keys_are_rejected_at_enrolment() {
     let mut counts = [0; 4];
     for (name, key, verdict) in crafted::keys() {
         let result = check_key(&key);
@@ -247,7 +247,7 @@ fn keys_that_could_misbehave_are_refused_at_enrolment() {
 }
 
 #[test]
-fn a_signature_holds_in_one_network_and_for_one_kind() {
+fn signature_is_bound_to_network_and_record_kind() {
     let (here, there) = (world::network().id(), world::other_network().id());
     let mut ids = std::collections::BTreeSet::new();
     for network in [&here, &there] {

@@ -25,7 +25,7 @@ const FINISHED: u8 = 2;
 
 /// Transcript and results of one simulated sync session.
 #[derive(Debug, Default)]
-struct Contact {
+struct SessionLog {
     /// Whether each side reported being in sync, initiator first. `None` if it did not finish.
     done: [Option<bool>; 2],
     /// Every message sent, as (sender index, bytes).
@@ -36,7 +36,7 @@ struct Contact {
     errors: usize,
 }
 
-impl Contact {
+impl SessionLog {
     fn bytes(&self, items: bool) -> usize {
         let of = self.sent.iter().filter(|(_, bytes)| (bytes[0] == TAG_ITEM) == items);
         of.map(|(_, bytes)| bytes.len()).sum()
@@ -55,7 +55,7 @@ impl Contact {
 
 /// How the simulated link treats one message.
 #[derive(Clone, Copy, PartialEq)]
-enum Fate {
+enum Delivery {
     Arrives,
     Twice,
     Lost,
@@ -73,18 +73,18 @@ fn receive(node: &mut Node, bytes: &[u8], verified: &mut u32) {
         }
         *verified += 1;
     }
-    node.take(bytes);
+    node.ingest(bytes);
 }
 
 /// Runs one sync session. `link` fills the handshake hash, and `fate` decides the delivery of each
 /// message by its index.
-fn contact(
+fn run_session(
     nodes: &mut [Node; 2],
     link: u8,
     configs: [Config; 2],
-    mut fate: impl FnMut(usize) -> Fate,
-) -> Contact {
-    let mut told = Contact::default();
+    mut fate: impl FnMut(usize) -> Delivery,
+) -> SessionLog {
+    let mut log = SessionLog::default();
     let mut queue: VecDeque<(usize, Vec<u8>)> = VecDeque::new();
     let [config, other] = configs;
     let (first, outs) =
@@ -105,23 +105,25 @@ fn contact(
                         }
                     }
                     Out::Received(item) => {
-                        receive(&mut nodes[side], &item, &mut told.verified[side]);
+                        receive(&mut nodes[side], &item, &mut log.verified[side]);
                     }
                     Out::Done { in_sync } => {
-                        assert_eq!(told.done[side].replace(in_sync), None, "done once");
+                        assert_eq!(log.done[side].replace(in_sync), None, "done once");
                     }
                 }
             }
         }
         let Some((from, bytes)) = queue.pop_front() else { break };
-        let fate = fate(told.sent.len());
-        told.sent.push((from, bytes.clone()));
-        if fate == Fate::Cut {
+        let fate = fate(log.sent.len());
+        log.sent.push((from, bytes.clone()));
+        if fate == Delivery::Cut {
             break;
         }
         let to = 1 - from;
-        for _ in
-            0..[Fate::Lost, Fate::Arrives, Fate::Twice].iter().position(|it| *it == fate).unwrap()
+        for _ in 0..[Delivery::Lost, Delivery::Arrives, Delivery::Twice]
+            .iter()
+            .position(|it| *it == fate)
+            .unwrap()
         {
             match sessions[to].handle(&bytes, &nodes[to].replica, &nodes[to].shelf) {
                 Ok(outs) => {
@@ -131,33 +133,33 @@ fn contact(
                     let items: Vec<Out> = items;
                     for out in items {
                         let Out::Received(item) = out else { unreachable!() };
-                        receive(&mut nodes[to], &item, &mut told.verified[to]);
+                        receive(&mut nodes[to], &item, &mut log.verified[to]);
                     }
                     pending.push((to, rest));
                 }
-                Err(_) => told.errors += 1,
+                Err(_) => log.errors += 1,
             }
         }
     }
-    told.offered = sessions.map(Session::into_offered);
-    told
+    log.offered = sessions.map(Session::into_offered);
+    log
 }
 
-fn open_handed() -> Config {
+fn unlimited() -> Config {
     Config { others_items_max: usize::MAX, ..Config::default() }
 }
 
 fn configs() -> [Config; 2] {
-    [open_handed(), open_handed()]
+    [unlimited(), unlimited()]
 }
 
 /// Runs a session on a fault-free link and asserts that both sides report the true result.
-fn meet(nodes: &mut [Node; 2], link: u8) -> Contact {
-    let told = contact(nodes, link, configs(), |_| Fate::Arrives);
-    assert_eq!(told.errors, 0);
+fn sync_pair(nodes: &mut [Node; 2], link: u8) -> SessionLog {
+    let log = run_session(nodes, link, configs(), |_| Delivery::Arrives);
+    assert_eq!(log.errors, 0);
     let equal = nodes[0].digest() == nodes[1].digest();
-    assert_eq!(told.done, [Some(equal); 2], "both say what is so");
-    told
+    assert_eq!(log.done, [Some(equal); 2], "both say what is so");
+    log
 }
 
 /// Returns two identical nodes that hold one author's grants, and a writer for that author.
@@ -167,37 +169,37 @@ fn pair() -> ([Node; 2], Writer) {
     ([node.clone(), node], writer)
 }
 
-fn two_nodes(dice: &mut SeededRng, wild: bool, reached: &mut Coverage) -> [Node; 2] {
-    let items = if wild { generate::wild(dice, reached) } else { generate::orderly(dice, reached) };
+fn two_nodes(rng: &mut SeededRng, wild: bool, reached: &mut Coverage) -> [Node; 2] {
+    let items = if wild { generate::wild(rng, reached) } else { generate::orderly(rng, reached) };
     [0; 2].map(|_| {
-        let share = dice.below(5);
-        generate::node(dice, &items, share, wild, reached)
+        let share = rng.below(5);
+        generate::node(rng, &items, share, wild, reached)
     })
 }
 
 #[test]
-fn one_contact_makes_orderly_cores_equal() {
-    over_seeds(60, |dice, reached| {
-        let mut nodes = two_nodes(dice, false, reached);
+fn sync_converges_with_honest_banks() {
+    over_seeds(60, |rng, reached| {
+        let mut nodes = two_nodes(rng, false, reached);
         let mut merged = nodes[0].clone();
         merged.merge(&nodes[1]);
-        let mut told = meet(&mut nodes, 1);
+        let mut log = sync_pair(&mut nodes, 1);
         // Newly received records may admit further items, which need a second session.
-        if told.done != [Some(true); 2] {
+        if log.done != [Some(true); 2] {
             reached.count("second contact", 1);
-            told = meet(&mut nodes, 2);
+            log = sync_pair(&mut nodes, 2);
         }
-        assert_eq!(told.done, [Some(true); 2]);
+        assert_eq!(log.done, [Some(true); 2]);
         assert_eq!(nodes[0].digest(), merged.digest(), "and it is the join");
     });
 }
 
 #[test]
-fn contacts_make_wild_cores_equal() {
-    let reached = over_seeds(60, |dice, reached| {
-        let mut nodes = two_nodes(dice, true, reached);
+fn sync_converges_with_faulty_banks() {
+    let reached = over_seeds(60, |rng, reached| {
+        let mut nodes = two_nodes(rng, true, reached);
         for link in 0..6 {
-            if meet(&mut nodes, link).done == [Some(true); 2] {
+            if sync_pair(&mut nodes, link).done == [Some(true); 2] {
                 return reached.count("contacts", usize::from(link) + 1);
             }
         }
@@ -207,28 +209,28 @@ fn contacts_make_wild_cores_equal() {
 }
 
 #[test]
-fn cut_lost_and_repeated_messages_only_delay() {
-    let reached = over_seeds(60, |dice, reached| {
-        let mut nodes = two_nodes(dice, false, reached);
+fn link_faults_only_delay_convergence() {
+    let reached = over_seeds(60, |rng, reached| {
+        let mut nodes = two_nodes(rng, false, reached);
         let mut merged = nodes[0].clone();
         merged.merge(&nodes[1]);
         for link in 0..8 {
-            let (cut, odd) = (dice.below(60) as usize, dice.below(4));
-            let told = contact(&mut nodes, link, configs(), |at| match odd {
-                0 if at == cut => Fate::Cut,
-                1 if at % 7 == cut % 7 => Fate::Lost,
-                2 if at % 5 == cut % 5 => Fate::Twice,
-                _ => Fate::Arrives,
+            let (cut, odd) = (rng.below(60) as usize, rng.below(4));
+            let log = run_session(&mut nodes, link, configs(), |at| match odd {
+                0 if at == cut => Delivery::Cut,
+                1 if at % 7 == cut % 7 => Delivery::Lost,
+                2 if at % 5 == cut % 5 => Delivery::Twice,
+                _ => Delivery::Arrives,
             });
             let equal = nodes[0].digest() == nodes[1].digest();
-            for done in told.done.into_iter().flatten() {
+            for done in log.done.into_iter().flatten() {
                 assert!(!done || equal, "in sync is never said in vain");
             }
             reached.count(["cut", "lost", "twice", "clean"][odd as usize], 1);
         }
-        meet(&mut nodes, 98);
-        let told = meet(&mut nodes, 99);
-        assert_eq!(told.done, [Some(true); 2]);
+        sync_pair(&mut nodes, 98);
+        let log = sync_pair(&mut nodes, 99);
+        assert_eq!(log.done, [Some(true); 2]);
         assert_eq!(nodes[0].digest(), merged.digest());
     });
     reached.expect("links", &["cut", "lost", "twice", "clean"]);
@@ -237,41 +239,41 @@ fn cut_lost_and_repeated_messages_only_delay() {
 /// Cuts the link after each message in turn. A later cut never transfers fewer entries, and the
 /// next session completes the sync.
 #[test]
-fn every_cut_gains() {
+fn interrupted_session_keeps_progress() {
     let (nodes, mut writer) = pair();
     let [mut full, empty] = nodes;
     let written: Vec<_> = (0..12).map(|_| writer.pay(1)).collect();
-    written.iter().for_each(|one| assert_eq!(full.take(&one.bytes), Some(Status::Stored)));
-    let length = meet(&mut [full.clone(), empty.clone()], 1).sent.len();
+    written.iter().for_each(|one| assert_eq!(full.ingest(&one.bytes), Some(Status::Stored)));
+    let length = sync_pair(&mut [full.clone(), empty.clone()], 1).sent.len();
     let mut last = 0;
     for cut in 0..length {
         let mut nodes = [full.clone(), empty.clone()];
-        let fate = |at| if at == cut { Fate::Cut } else { Fate::Arrives };
-        contact(&mut nodes, 1, configs(), fate);
+        let fate = |at| if at == cut { Delivery::Cut } else { Delivery::Arrives };
+        run_session(&mut nodes, 1, configs(), fate);
         let gained = nodes[1].core(&writer.id).len();
         assert!(gained >= last, "a later cut keeps more");
         last = gained;
-        assert_eq!(meet(&mut nodes, 2).done, [Some(true); 2]);
+        assert_eq!(sync_pair(&mut nodes, 2).done, [Some(true); 2]);
     }
     assert_eq!(last, 12);
 }
 
 #[test]
-fn in_sync_costs_sixteen_bytes() {
+fn equal_replicas_sync_in_sixteen_bytes() {
     let (mut nodes, _) = pair();
-    let told = meet(&mut nodes, 1);
-    let bytes = told.bytes(false);
-    println!("in sync: {bytes} bytes, {} messages", told.sent.len());
-    assert!(bytes <= 16 && told.sent.len() == 2);
+    let log = sync_pair(&mut nodes, 1);
+    let bytes = log.bytes(false);
+    println!("in sync: {bytes} bytes, {} messages", log.sent.len());
+    assert!(bytes <= 16 && log.sent.len() == 2);
     // With `force`, the nodes reconcile even though their fingerprints match.
-    let config = || Config { force: true, ..open_handed() };
-    let told = contact(&mut nodes, 1, [config(), open_handed()], |_| Fate::Arrives);
-    assert_eq!(told.done, [Some(true); 2]);
-    assert!(told.sent.len() > 2);
+    let config = || Config { force: true, ..unlimited() };
+    let log = run_session(&mut nodes, 1, [config(), unlimited()], |_| Delivery::Arrives);
+    assert_eq!(log.done, [Some(true); 2]);
+    assert!(log.sent.len() > 2);
 }
 
 #[test]
-fn ten_of_a_thousand_authors_differ() {
+fn small_difference_syncs_with_little_metadata() {
     let mut records = vec![certificate(A, 1, &[])];
     records.extend((0..1_000).map(|number| grant(author(A, number), 0)));
     let node = Node::with(&records);
@@ -279,61 +281,61 @@ fn ten_of_a_thousand_authors_differ() {
     for number in 0..10 {
         let mut writer = Writer::new(A, number * 97);
         let one = writer.append(Kind::REFUND, 0, 0, b"");
-        nodes[(number % 2) as usize].take(&one.bytes).unwrap();
+        nodes[(number % 2) as usize].ingest(&one.bytes).unwrap();
     }
-    let told = meet(&mut nodes, 3);
+    let log = sync_pair(&mut nodes, 3);
     println!(
         "10 of 1,000: {} bytes of metadata, {} of items, {} turns",
-        told.bytes(false),
-        told.bytes(true),
-        told.turns()
+        log.bytes(false),
+        log.bytes(true),
+        log.turns()
     );
-    assert_eq!(told.done, [Some(true); 2]);
-    assert_eq!(told.items(0).len() + told.items(1).len(), 10, "nothing but what is missing");
-    assert!(told.bytes(false) < 6_000);
+    assert_eq!(log.done, [Some(true); 2]);
+    assert_eq!(log.items(0).len() + log.items(1).len(), 10, "nothing but what is missing");
+    assert!(log.bytes(false) < 6_000);
 }
 
 #[test]
-fn an_empty_node_gets_everything_in_one_contact() {
+fn empty_node_syncs_in_one_session() {
     let mut records = vec![certificate(A, 1, &[])];
     records.extend((0..300).map(|number| grant(author(A, number), 0)));
     let mut nodes = [Node::default(), Node::with(&records)];
     for side in [0, 1] {
         let mut nodes = nodes.clone();
         nodes.rotate_left(side);
-        let told = meet(&mut nodes, 1);
-        assert_eq!(told.done, [Some(true); 2]);
-        println!("300 grants to an empty node: {} turns", told.turns());
+        let log = sync_pair(&mut nodes, 1);
+        assert_eq!(log.done, [Some(true); 2]);
+        println!("300 grants to an empty node: {} turns", log.turns());
     }
     nodes.reverse();
 }
 
 #[test]
-fn decided_entries_do_not_come_back() {
+fn decided_entries_are_not_resent() {
     for reverse in [false, true] {
         let (mut nodes, mut writer) = pair();
         let written: Vec<_> = (0..8).map(|_| writer.pay(1)).collect();
         for one in &written[..6] {
-            nodes.iter_mut().for_each(|node| assert!(node.take(&one.bytes).unwrap().is_new()));
+            nodes.iter_mut().for_each(|node| assert!(node.ingest(&one.bytes).unwrap().is_new()));
         }
         // Node 0 has the newer checkpoint; node 1 has two newer entries.
-        nodes[0].take(&checkpoint_at(writer.id, 2, &written[4].claim)).unwrap();
-        nodes[1].take(&checkpoint_at(writer.id, 1, &written[1].claim)).unwrap();
+        nodes[0].ingest(&checkpoint_at(writer.id, 2, &written[4].claim)).unwrap();
+        nodes[1].ingest(&checkpoint_at(writer.id, 1, &written[1].claim)).unwrap();
         for one in &written[6..] {
-            nodes[1].take(&one.bytes).unwrap();
+            nodes[1].ingest(&one.bytes).unwrap();
         }
         if reverse {
             nodes.reverse();
         }
-        let told = meet(&mut nodes, 4);
-        assert_eq!(told.done, [Some(true); 2], "in one contact");
+        let log = sync_pair(&mut nodes, 4);
+        assert_eq!(log.done, [Some(true); 2], "in one contact");
         for node in &nodes {
             assert_eq!(node.core(&writer.id), [5, 6, 7]);
         }
-        let entries: Vec<u32> = told
+        let entries: Vec<u32> = log
             .items(0)
             .into_iter()
-            .chain(told.items(1))
+            .chain(log.items(1))
             .filter_map(|item| match item {
                 Item::Entry(entry) => Some(entry.header().sequence()),
                 _ => None,
@@ -344,16 +346,16 @@ fn decided_entries_do_not_come_back() {
 }
 
 #[test]
-fn own_entries_find_their_window_open() {
+fn own_entries_beyond_peer_window_are_synced() {
     let (mut nodes, mut writer) = pair();
     let written: Vec<_> = (0..60).map(|_| writer.append(Kind::REFUND, 0, 0, b"")).collect();
-    nodes[0].take(&checkpoint_at(writer.id, 1, &written[49].claim)).unwrap();
+    nodes[0].ingest(&checkpoint_at(writer.id, 1, &written[49].claim)).unwrap();
     for one in &written[50..] {
-        assert_eq!(nodes[0].take(&one.bytes), Some(Status::Stored));
+        assert_eq!(nodes[0].ingest(&one.bytes), Some(Status::Stored));
     }
-    let own = Config { own: [writer.id].into(), ..open_handed() };
-    let told = contact(&mut nodes, 1, [own, open_handed()], |_| Fate::Arrives);
-    assert_eq!(told.done, [Some(true); 2]);
+    let own = Config { own: [writer.id].into(), ..unlimited() };
+    let log = run_session(&mut nodes, 1, [own, unlimited()], |_| Delivery::Arrives);
+    assert_eq!(log.done, [Some(true); 2]);
     assert_eq!(nodes[1].core(&writer.id).len(), 10);
 }
 
@@ -367,7 +369,7 @@ fn rank(item: &Item) -> u32 {
 }
 
 #[test]
-fn evidence_goes_first_whoever_opens() {
+fn freezes_and_proofs_are_sent_before_entries() {
     for side in [0, 1] {
         let mut records = vec![certificate(A, 1, &[])];
         let mut entries = Vec::new();
@@ -381,27 +383,27 @@ fn evidence_goes_first_whoever_opens() {
         entries.iter().for_each(|item| drop(nodes[side].apply(item)));
         let cheat = Writer::new(A, 50);
         let pair = [40, 41].map(|minor| cheat.sign(cheat.at(9, 1, 500, minor), b""));
-        nodes[side].take(&proof(&pair[0], &pair[1])).unwrap();
-        nodes[side].take(&freeze_with(author(A, 51), |_| {})).unwrap();
-        let told = meet(&mut nodes, 5);
-        assert_eq!(told.done, [Some(true); 2]);
-        let sent = told.items(side);
+        nodes[side].ingest(&proof(&pair[0], &pair[1])).unwrap();
+        nodes[side].ingest(&freeze_with(author(A, 51), |_| {})).unwrap();
+        let log = sync_pair(&mut nodes, 5);
+        assert_eq!(log.done, [Some(true); 2]);
+        let sent = log.items(side);
         let first: Vec<u32> = sent.iter().map(rank).collect();
         let evidence = first.iter().rposition(|rank| *rank == 1).unwrap();
         assert!(!first[..evidence].contains(&3), "before every entry: {first:?}");
         // The first freeze (tag 4) or proof (tag 6) must be sent within the first two turns after
         // the opening.
-        let turn = told
+        let turn = log
             .sent
             .iter()
             .position(|(_, bytes)| bytes[0] == TAG_ITEM && matches!(bytes[1], 4 | 6));
-        let turns = told.sent[..turn.unwrap()].iter().filter(|(_, bytes)| bytes[0] == TAG_TURN);
+        let turns = log.sent[..turn.unwrap()].iter().filter(|(_, bytes)| bytes[0] == TAG_TURN);
         assert!(turns.count() <= 2, "the first turn after the values were compared");
     }
 }
 
 #[test]
-fn many_tags_of_evidence_send_only_what_lacks() {
+fn large_freeze_set_syncs_only_missing_items() {
     // Use more freezes than one message could list by tag.
     let mut records = vec![certificate(A, 1, &[])];
     for number in 0..2_100 {
@@ -410,65 +412,64 @@ fn many_tags_of_evidence_send_only_what_lacks() {
     }
     let node = Node::with(&records);
     let mut nodes = [node.clone(), node];
-    nodes[0].take(&grant(author(A, 5_000), 0)).unwrap();
-    nodes[0].take(&freeze_with(author(A, 5_000), |_| {})).unwrap();
-    let told = meet(&mut nodes, 1);
-    assert_eq!(told.done, [Some(true); 2]);
-    assert_eq!(told.items(0).len(), 2, "a grant and a freeze");
-    assert_eq!(told.items(1).len(), 0);
+    nodes[0].ingest(&grant(author(A, 5_000), 0)).unwrap();
+    nodes[0].ingest(&freeze_with(author(A, 5_000), |_| {})).unwrap();
+    let log = sync_pair(&mut nodes, 1);
+    assert_eq!(log.done, [Some(true); 2]);
+    assert_eq!(log.items(0).len(), 2, "a grant and a freeze");
+    assert_eq!(log.items(1).len(), 0);
 }
 
 #[test]
-fn the_cache_is_offered_after_the_core_and_once() {
+fn cache_is_offered_once_after_core() {
     let (mut nodes, mut writer) = pair();
     let one = writer.pay(1);
-    nodes[0].take(&one.bytes).unwrap();
+    nodes[0].ingest(&one.bytes).unwrap();
     for content in 0..5 {
-        nodes[0].take(&receipt(writer.id, 1, content)).unwrap();
+        nodes[0].ingest(&receipt(writer.id, 1, content)).unwrap();
     }
-    let told = contact(&mut nodes, 1, configs(), |_| Fate::Arrives);
-    assert_eq!(told.done, [Some(true); 2]);
+    let log = run_session(&mut nodes, 1, configs(), |_| Delivery::Arrives);
+    assert_eq!(log.done, [Some(true); 2]);
     assert_eq!(nodes[1].replica.receipts().count(), 5);
     let order: Vec<bool> =
-        told.items(0).iter().map(|item| matches!(item, Item::Receipt(_))).collect();
+        log.items(0).iter().map(|item| matches!(item, Item::Receipt(_))).collect();
     assert!(order.is_sorted(), "receipts last");
-    let offer = told.sent.iter().position(|(_, bytes)| bytes[0] == TAG_CACHE).unwrap();
-    let entry = told.sent.iter().position(|(_, bytes)| bytes[..2] == [TAG_ITEM, 7]).unwrap();
+    let offer = log.sent.iter().position(|(_, bytes)| bytes[0] == TAG_CACHE).unwrap();
+    let entry = log.sent.iter().position(|(_, bytes)| bytes[..2] == [TAG_ITEM, 7]).unwrap();
     assert!(entry < offer, "the core is through before the cache is offered");
     // Items are not offered twice on one link, even if the peer has lost them.
-    let [offered, other] = told.offered;
+    let [offered, other] = log.offered;
     assert_eq!(offered.len(), 5);
     nodes[1] = pair().0[1].clone();
-    let again = |offered| Config { offered, force: true, ..open_handed() };
-    let told = contact(&mut nodes, 1, [again(offered), again(other)], |_| Fate::Arrives);
-    assert!(told.sent.iter().all(|(from, bytes)| *from == 1 || bytes[0] != TAG_CACHE));
+    let again = |offered| Config { offered, force: true, ..unlimited() };
+    let log = run_session(&mut nodes, 1, [again(offered), again(other)], |_| Delivery::Arrives);
+    assert!(log.sent.iter().all(|(from, bytes)| *from == 1 || bytes[0] != TAG_CACHE));
 }
 
 #[test]
-fn the_budget_for_others_holds() {
+fn item_budget_limits_only_relayed_entries() {
     let (mut nodes, mut writer) = pair();
     for _ in 0..9 {
-        nodes[0].take(&writer.pay(1).bytes).unwrap();
+        nodes[0].ingest(&writer.pay(1).bytes).unwrap();
     }
     let few = || Config { others_items_max: 3, ..Config::default() };
-    let told = contact(&mut nodes, 1, [few(), few()], |_| Fate::Arrives);
-    assert_eq!(told.done, [Some(false); 2]);
+    let log = run_session(&mut nodes, 1, [few(), few()], |_| Delivery::Arrives);
+    assert_eq!(log.done, [Some(false); 2]);
     assert_eq!(nodes[1].core(&writer.id), [0, 1, 2], "the oldest first");
     let own = Config { own: [writer.id].into(), ..Config::default() };
-    let told = contact(&mut nodes, 2, [own, few()], |_| Fate::Arrives);
-    assert_eq!(told.done, [Some(true); 2], "one's own are outside of it");
+    let log = run_session(&mut nodes, 2, [own, few()], |_| Delivery::Arrives);
+    assert_eq!(log.done, [Some(true); 2], "one's own are outside of it");
 }
 
 /// Invariant I8: a session verifies at most three conflicting entries per author, however many the
 /// author signs.
 #[test]
-fn an_equivocator_costs_three_verifications() {
+fn equivocation_flood_costs_three_verifications() {
     let (nodes, mut writer) = pair();
     let [_, mut node] = nodes;
     let honest = writer.pay(5);
-    node.take(&honest.bytes).unwrap();
-    let (mut session, _) =
-        Session::open(false, &[1; 32], &node.replica, &node.shelf, open_handed());
+    node.ingest(&honest.bytes).unwrap();
+    let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, unlimited());
     let (mut verified, mut passed) = (0, 0);
     for time in 0..2_000 {
         let twin = writer.sign(Header { time, ..writer.at(0, 1, 0, 5) }, b"");
@@ -482,11 +483,10 @@ fn an_equivocator_costs_three_verifications() {
     assert!(node.proven(&writer.id));
     assert_eq!((verified, passed), (PROVEN_VERIFICATIONS_PER_SESSION_MAX, 3));
     // Verification is also bounded for entries beyond the carry window and for forged entries.
-    let (mut session, _) =
-        Session::open(false, &[2; 32], &node.replica, &node.shelf, open_handed());
+    let (mut session, _) = Session::open(false, &[2; 32], &node.replica, &node.shelf, unlimited());
     let other = Writer::new(A, 2);
-    node.take(&grant(other.id, 0)).unwrap();
-    node.take(&grant(other.id, 1)).unwrap();
+    node.ingest(&grant(other.id, 0)).unwrap();
+    node.ingest(&grant(other.id, 1)).unwrap();
     let mut passed = 0;
     for at in 0..2_000u32 {
         let far = other.sign(Header { time: at, ..other.at(41 + at, 1, 0, 1) }, b"");
@@ -502,7 +502,7 @@ fn an_equivocator_costs_three_verifications() {
 
 /// The limit of three verifications applies to each proven double spender separately.
 #[test]
-fn cached_entries_of_several_authors_arrive() {
+fn verification_limit_is_per_author() {
     let mut records = vec![certificate(A, 1, &[])];
     let mut nodes = [Node::default(), Node::default()];
     let mut entries = Vec::new();
@@ -513,7 +513,7 @@ fn cached_entries_of_several_authors_arrive() {
     }
     records.iter().for_each(|item| nodes.iter_mut().for_each(|node| drop(node.apply(item))));
     entries.iter().for_each(|item| drop(nodes[0].apply(item)));
-    let told = meet(&mut nodes, 1);
+    let told = sync_pair(&mut nodes, 1);
     assert_eq!(told.done, [Some(true); 2]);
     let cached = nodes[1].replica.cached().count();
     assert_eq!(cached, 8, "two of each");
@@ -521,11 +521,11 @@ fn cached_entries_of_several_authors_arrive() {
 
 /// A peer that echoes the local fingerprint must not make the session report being in sync.
 #[test]
-fn an_echo_is_not_agreement() {
+fn echoed_fingerprint_does_not_report_in_sync() {
     let (nodes, _) = pair();
     let node = &nodes[0];
     let (mut session, outs) =
-        Session::open(true, &[1; 32], &node.replica, &node.shelf, open_handed());
+        Session::open(true, &[1; 32], &node.replica, &node.shelf, unlimited());
     let Out::Send(open) = &outs[0] else { panic!() };
     assert_eq!(open[0], TAG_OPEN);
     let core: Vec<u8> = open[1..7].to_vec();
@@ -539,7 +539,7 @@ fn an_echo_is_not_agreement() {
         said.extend(session.handle(&echo, &node.replica, &node.shelf).unwrap());
     }
     assert!(!said.contains(&Out::Done { in_sync: true }));
-    let (mut session, _) = Session::open(true, &[1; 32], &node.replica, &node.shelf, open_handed());
+    let (mut session, _) = Session::open(true, &[1; 32], &node.replica, &node.shelf, unlimited());
     let equal = [&[TAG_EQUAL][..], &core[..2]].concat();
     assert_eq!(
         session.handle(&equal, &node.replica, &node.shelf),
@@ -548,10 +548,10 @@ fn an_echo_is_not_agreement() {
 }
 
 #[test]
-fn turns_and_messages_end() {
+fn turn_and_message_limits_are_enforced() {
     let (nodes, _) = pair();
     let node = &nodes[0];
-    let (mut session, _) = Session::open(true, &[1; 32], &node.replica, &node.shelf, open_handed());
+    let (mut session, _) = Session::open(true, &[1; 32], &node.replica, &node.shelf, unlimited());
     let turn = [TAG_TURN, MORE];
     let mut handled = 0;
     let error = loop {
@@ -562,41 +562,40 @@ fn turns_and_messages_end() {
     };
     assert_eq!((handled, error), (TURNS_MAX, SyncError::TooManyTurns));
     assert!(session.is_done());
-    let (mut session, _) = Session::open(true, &[1; 32], &node.replica, &node.shelf, open_handed());
+    let (mut session, _) = Session::open(true, &[1; 32], &node.replica, &node.shelf, unlimited());
     let messages = (0..10_000)
         .map(|_| session.handle(&[TAG_WANTS], &node.replica, &node.shelf))
         .position(|it| it.is_err());
     assert!(messages.is_some(), "a turn without end");
     // A responder must reject a `turn` message that arrives before the opening.
-    let (mut session, _) =
-        Session::open(false, &[1; 32], &node.replica, &node.shelf, open_handed());
+    let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, unlimited());
     assert_eq!(session.handle(&turn, &node.replica, &node.shelf), Err(SyncError::NotDue));
 }
 
 /// Feeds a session random bytes and replayed, mutated or truncated messages from a real session.
 #[test]
-fn a_hostile_peer_gains_nothing() {
-    let reached = over_seeds(40, |dice, reached| {
-        let nodes = two_nodes(dice, false, reached);
+fn fuzzed_messages_cannot_fake_in_sync() {
+    let reached = over_seeds(40, |rng, reached| {
+        let nodes = two_nodes(rng, false, reached);
         let [node, other] = nodes;
-        let honest = meet(&mut [node.clone(), other.clone()], 1).sent;
+        let honest = sync_pair(&mut [node.clone(), other.clone()], 1).sent;
         let mut victim = node.clone();
-        let initiator = dice.one_in(2);
+        let initiator = rng.one_in(2);
         let (mut session, _) =
-            Session::open(initiator, &[1; 32], &victim.replica, &victim.shelf, open_handed());
+            Session::open(initiator, &[1; 32], &victim.replica, &victim.shelf, unlimited());
         for _ in 0..200 {
-            let at = dice.below(honest.len() as u64) as usize;
+            let at = rng.below(honest.len() as u64) as usize;
             let mut message = honest[at].1.clone();
-            match dice.below(4) {
+            match rng.below(4) {
                 0 => {
-                    let length = dice.below(300) as usize;
-                    message = (0..length).map(|_| dice.roll() as u8).collect();
+                    let length = rng.below(300) as usize;
+                    message = (0..length).map(|_| rng.next_u64() as u8).collect();
                 }
                 1 => {
-                    let place = dice.below(message.len() as u64) as usize;
-                    message[place] ^= 1 << dice.below(8);
+                    let place = rng.below(message.len() as u64) as usize;
+                    message[place] ^= 1 << rng.below(8);
                 }
-                2 => message.truncate(dice.below(message.len() as u64 + 1) as usize),
+                2 => message.truncate(rng.below(message.len() as u64 + 1) as usize),
                 _ => {}
             }
             match session.handle(&message, &victim.replica, &victim.shelf) {
@@ -608,7 +607,7 @@ fn a_hostile_peer_gains_nothing() {
                             Out::Done { in_sync } => {
                                 // Only a fingerprint replayed from the honest session may end in
                                 // sync.
-                                assert!(!in_sync || was_said(&honest, &message));
+                                assert!(!in_sync || is_replayed(&honest, &message));
                                 reached.count("ended", 1);
                             }
                             Out::Send(bytes) => assert!(bytes.len() <= 64 * 1024),
@@ -623,7 +622,7 @@ fn a_hostile_peer_gains_nothing() {
                         &[1; 32],
                         &victim.replica,
                         &victim.shelf,
-                        open_handed(),
+                        unlimited(),
                     );
                     session = next;
                 }
@@ -634,7 +633,7 @@ fn a_hostile_peer_gains_nothing() {
 }
 
 /// Returns the replica fingerprint in a sync message, if the message type has one.
-fn value(message: &[u8]) -> Option<&[u8]> {
+fn fingerprint_of(message: &[u8]) -> Option<&[u8]> {
     match message.first() {
         Some(&TAG_OPEN) => message.get(1..7),
         Some(&TAG_TURN) => message.get(2..),
@@ -644,23 +643,25 @@ fn value(message: &[u8]) -> Option<&[u8]> {
 }
 
 /// Returns whether the fingerprint in `message` also occurs in the honest transcript.
-fn was_said(honest: &[(usize, Vec<u8>)], message: &[u8]) -> bool {
-    honest.iter().any(|(_, bytes)| value(bytes).is_some() && value(bytes) == value(message))
+fn is_replayed(honest: &[(usize, Vec<u8>)], message: &[u8]) -> bool {
+    honest.iter().any(|(_, bytes)| {
+        fingerprint_of(bytes).is_some() && fingerprint_of(bytes) == fingerprint_of(message)
+    })
 }
 
 #[test]
-fn grants_that_only_one_side_may_forget() {
+fn conflicting_checkpoints_converge_in_one_session() {
     // Two checkpoints share a number. Both are sent, one wins, and any entries that only the losing
     // one pruned are restored.
     let (mut nodes, mut writer) = pair();
     let written: Vec<_> = (0..6).map(|_| writer.pay(1)).collect();
     for one in &written {
-        nodes.iter_mut().for_each(|node| assert!(node.take(&one.bytes).unwrap().is_new()));
+        nodes.iter_mut().for_each(|node| assert!(node.ingest(&one.bytes).unwrap().is_new()));
     }
-    nodes[0].take(&checkpoint_at(writer.id, 1, &written[3].claim)).unwrap();
-    nodes[1].take(&checkpoint_with(writer.id, 1, |_| {})).unwrap();
-    nodes[1].take(&grant_with(writer.id, 2, |_| {})).unwrap();
-    assert_eq!(meet(&mut nodes, 1).done, [Some(true); 2]);
+    nodes[0].ingest(&checkpoint_at(writer.id, 1, &written[3].claim)).unwrap();
+    nodes[1].ingest(&checkpoint_with(writer.id, 1, |_| {})).unwrap();
+    nodes[1].ingest(&grant_with(writer.id, 2, |_| {})).unwrap();
+    assert_eq!(sync_pair(&mut nodes, 1).done, [Some(true); 2]);
     assert_eq!(nodes[0].core(&writer.id), nodes[1].core(&writer.id));
     assert!(nodes.iter().any(|node| node.faults == 1));
 }

@@ -64,14 +64,14 @@ pub(crate) fn trust() -> Trust {
 }
 
 #[test]
-fn files_are_what_the_example_writes() {
+fn vector_files_match_generator_output() {
     for (name, built) in build::files() {
         assert!(file(name) == built, "{name} differs: the encoding changed, or the file did");
     }
 }
 
 #[test]
-fn pages() {
+fn browser_wallet_messages_match_vectors() {
     let (file, network) = (file("pages.json"), network().id());
     for row in rows(&file["named_requests"]) {
         let link = format!("https://pay.example.org/#{}", row["text"].as_str().unwrap());
@@ -106,7 +106,7 @@ fn pages() {
 }
 
 #[test]
-fn keys_and_network() {
+fn keys_and_network_match_vectors() {
     let keys = file("keys.json");
     for row in rows(&keys["signing"]) {
         let key = SecretKey::from_seed(&array(&row["seed"]));
@@ -124,7 +124,7 @@ fn keys_and_network() {
 }
 
 #[test]
-fn records_decode_verify_and_encode_again() {
+fn record_vectors_verify_and_round_trip() {
     let (network, trust) = (network().id(), trust());
     let records = file("records.json");
     for row in rows(&records) {
@@ -143,7 +143,7 @@ fn records_decode_verify_and_encode_again() {
 }
 
 #[test]
-fn hashes() {
+fn hashes_match_vectors() {
     let (network, file) = (network().id(), file("hashes.json"));
     for row in rows(&file["checkpoint_tags"]) {
         assert_eq!(tag(&array(&row["salt"]), &Hash(array(&row["hash"]))), array(&row["tag"]));
@@ -165,7 +165,7 @@ fn header_of(network: &NetworkId, head: &[u8], body: &[u8]) -> Header {
 }
 
 #[test]
-fn sealed_bodies_and_receipts_open() {
+fn body_and_receipt_vectors_decrypt() {
     let (network, file) = (network().id(), file("sealing.json"));
     let payee = world::sealing("payee").agree(&world::sealing("payer").public()).unwrap();
     for row in rows(&file["bodies"]) {
@@ -200,7 +200,7 @@ fn sealed_bodies_and_receipts_open() {
 }
 
 #[test]
-fn bodies_that_must_not_open() {
+fn invalid_body_vectors_fail_to_decrypt() {
     let (network, file) = (network().id(), file("sealing.json"));
     for row in rows(&file["refused_bodies"]) {
         let body = json::unhex(&row["body"]);
@@ -223,7 +223,7 @@ fn bodies_that_must_not_open() {
 }
 
 #[test]
-fn crafted_signatures_and_keys() {
+fn signature_and_key_checks_match_vectors() {
     let file = file("signatures.json");
     for row in rows(&file["signatures"]) {
         let (key, message) = (PublicKey(array(&row["key"])), Hash(array(&row["message"])));
@@ -284,7 +284,7 @@ fn refusal(trust: &Trust, input: &str, bytes: &[u8]) -> Option<(&'static str, &'
 }
 
 #[test]
-fn what_is_invalid_is_refused_for_its_reason() {
+fn invalid_vectors_fail_with_expected_error() {
     let trust = trust();
     let file = file("invalid.json");
     assert!(rows(&file).len() > 120);
@@ -297,7 +297,7 @@ fn what_is_invalid_is_refused_for_its_reason() {
 }
 
 #[test]
-fn a_clearing_decodes_and_verifies_and_broken_ones_do_not() {
+fn only_valid_clearing_vector_is_accepted() {
     let (trust, file) = (trust(), file("clearing.json"));
     let network = trust.network().id();
     let bytes = json::unhex(&file["bytes"]);
@@ -314,7 +314,7 @@ fn a_clearing_decodes_and_verifies_and_broken_ones_do_not() {
 }
 
 #[test]
-fn the_longest_clearing_fits() {
+fn largest_clearing_round_trips() {
     let payments = (0..CLEARED_AT_ONCE_MAX).map(|at| {
         let mut entry = [0; 32];
         entry[..8].copy_from_slice(&(at as u64).to_be_bytes());

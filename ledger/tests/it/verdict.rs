@@ -5,7 +5,7 @@
 //! payer's device allows.
 
 use crate::world::{
-    self, A, B, EPOCH, NOW, Node, START, Writer, Written, amount, author, bulletin_with,
+    self, A, B, EPOCH, NOW, Node, START, SignedEntry, Writer, amount, author, bulletin_with,
     certificate, checkpoint_at, checkpoint_with, freeze_with, grant_with, inr, live, names,
     plaintext, proof,
 };
@@ -26,7 +26,7 @@ use proptest::prelude::*;
 mod held;
 
 /// Owned inputs to the payee's acceptance check, so that a test can change one at a time.
-struct Scene {
+struct Fixture {
     node: Node,
     payer: Writer,
     entry: Verified<Entry>,
@@ -43,14 +43,14 @@ fn payee() -> AuthorId {
     author(B, PAYEE)
 }
 
-fn asked(minor: u64) -> Expected {
+fn request_for(minor: u64) -> Expected {
     Expected::Request { currency: inr(), amount: Some(amount(minor)), expires: NOW + 600 }
 }
 
-impl Scene {
+impl Fixture {
     /// Creates a fixture in which the payer's second entry pays 50. `change` edits the spending
     /// grant.
-    fn granted(change: impl FnOnce(&mut Grant)) -> Self {
+    fn with_grant(change: impl FnOnce(&mut Grant)) -> Self {
         let mut payer = Writer::new(A, 1);
         let records =
             [certificate(A, 1, &[]), world::grant(payer.id, 0), grant_with(payer.id, 1, change)];
@@ -64,17 +64,17 @@ impl Scene {
             previous: Some(first.entry.verified_header()),
             plaintext: plaintext(payee()),
             payee: payee(),
-            expected: asked(50),
+            expected: request_for(50),
             now: NOW,
         }
     }
 
     fn new() -> Self {
-        Self::granted(|_| {})
+        Self::with_grant(|_| {})
     }
 
     /// Replaces the payment under test with one whose header is edited by `change`.
-    fn header(mut self, change: impl FnOnce(&mut Header)) -> Self {
+    fn with_header(mut self, change: impl FnOnce(&mut Header)) -> Self {
         let mut header = self.payer.next(Kind::PAYMENT, 1, 50);
         change(&mut header);
         self.entry = self.payer.sign(header, b"").entry;
@@ -82,9 +82,9 @@ impl Scene {
     }
 
     /// Adds `items` to the payee's replica.
-    fn knows(mut self, items: &[Vec<u8>]) -> Self {
+    fn with_items(mut self, items: &[Vec<u8>]) -> Self {
         for item in items {
-            assert!(self.node.take(item).unwrap().is_new());
+            assert!(self.node.ingest(item).unwrap().is_new());
         }
         self
     }
@@ -100,7 +100,7 @@ impl Scene {
             let written = self.payer.pay(1);
             self.previous = Some(written.entry.verified_header());
         }
-        self.header(|_| {})
+        self.with_header(|_| {})
     }
 
     fn judge(&self) -> Judgement {
@@ -118,7 +118,7 @@ impl Scene {
 }
 
 /// Returns the first entry in the log of the fixture's payer.
-fn first() -> Written {
+fn first() -> SignedEntry {
     Writer::new(A, 1).pay(20)
 }
 
@@ -133,87 +133,87 @@ fn not_now(reason: DeferReason) -> Judgement {
 }
 
 #[test]
-fn a_payment_for_which_every_line_holds() {
-    assert_eq!(Scene::new().judge(), ACCEPT);
+fn valid_payment_is_accepted() {
+    assert_eq!(Fixture::new().judge(), ACCEPT);
     let any = Expected::Request { currency: inr(), amount: None, expires: NOW };
-    assert_eq!(Scene::new().expects(any).judge(), ACCEPT, "a request that names no amount");
+    assert_eq!(Fixture::new().expects(any).judge(), ACCEPT, "a request that names no amount");
     // A log's first entry needs no previous header.
-    let mut scene = Scene::new().expects(asked(20));
+    let mut scene = Fixture::new().expects(request_for(20));
     (scene.entry, scene.previous) = (first().entry, None);
     assert_eq!(scene.judge(), ACCEPT);
     // The payment directly follows the checkpoint's settled frontier.
-    let scene = Scene::new().knows(&[checkpoint_at(author(A, 1), 3, &first().claim)]);
+    let scene = Fixture::new().with_items(&[checkpoint_at(author(A, 1), 3, &first().claim)]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 3, unsure: false });
     // The payee holds all freezes that the bulletin covers, so it reports the bulletin's epoch.
-    let scene = Scene::new().knows(&[bulletin_with(A, 4, START + 50, |_| {})]);
+    let scene = Fixture::new().with_items(&[bulletin_with(A, 4, START + 50, |_| {})]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 4, checkpoint: 0, unsure: false });
-    let scene = Scene::granted(|grant| grant.flags = FLAG_BEARER);
+    let scene = Fixture::with_grant(|grant| grant.flags = FLAG_BEARER);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 0, unsure: true });
     // The previous header need not be sent if the payee already holds that entry.
-    let mut scene = Scene::new().knows(&[first().bytes]);
+    let mut scene = Fixture::new().with_items(&[first().bytes]);
     scene.previous = None;
     assert_eq!(scene.judge(), ACCEPT);
 }
 
 #[test]
-fn the_grant_must_be_in_force() {
-    let mut scene = Scene::new();
+fn payment_outside_grant_validity_is_deferred() {
+    let mut scene = Fixture::new();
     scene.now = START - 1;
     assert_eq!(scene.judge(), not_now(DeferReason::NotYetInForce));
     scene.now = START;
     assert_eq!(scene.judge(), ACCEPT, "its first second");
     let any = Expected::Request { currency: inr(), amount: None, expires: u32::MAX };
-    let mut scene = Scene::new().expects(any);
+    let mut scene = Fixture::new().expects(any);
     scene.now = START + 86_400;
     assert_eq!(scene.judge(), ACCEPT, "its last second");
     scene.now = START + 86_401;
     assert_eq!(scene.judge(), not_now(DeferReason::Expired));
     // Bank time from a bulletin overrides a local clock that is behind.
     let late = START + 2 * 86_400;
-    let scene = Scene::new().expects(any).knows(&[bulletin_with(A, 48, late, |_| {})]);
+    let scene = Fixture::new().expects(any).with_items(&[bulletin_with(A, 48, late, |_| {})]);
     assert_eq!((scene.now, scene.judge()), (NOW, not_now(DeferReason::Expired)));
     let soon = |grant: &mut Grant| grant.not_before = START + 4_000;
-    let scene = Scene::granted(soon).expects(any);
+    let scene = Fixture::with_grant(soon).expects(any);
     assert_eq!(scene.judge(), not_now(DeferReason::NotYetInForce));
-    let scene = scene.knows(&[bulletin_with(A, 2, START + 5_000, |_| {})]);
+    let scene = scene.with_items(&[bulletin_with(A, 2, START + 5_000, |_| {})]);
     let accepted = Judgement::Accept { freezes_epoch: 2, checkpoint: 0, unsure: false };
     assert_eq!(scene.judge(), accepted, "the bulletin tells a slow clock that it is in force");
 
-    let scene = Scene::new().header(|header| header.serial = Serial(2));
+    let scene = Fixture::new().with_header(|header| header.serial = Serial(2));
     assert_eq!(scene.judge(), not_now(DeferReason::MissingGrant), "misfit or not, it is not known");
-    let mut scene = Scene::new();
+    let mut scene = Fixture::new();
     scene.node = Node::default();
     assert_eq!(scene.judge(), not_now(DeferReason::MissingGrant));
     // A later certificate that revokes the grant's signing key also revokes the grant.
-    let scene = Scene::new().knows(&[certificate(A, 2, &[(1, 0)])]);
+    let scene = Fixture::new().with_items(&[certificate(A, 2, &[(1, 0)])]);
     assert_eq!(scene.judge(), not_now(DeferReason::MissingGrant));
 }
 
 #[test]
-fn the_header_contradicts_nothing_held() {
-    let payer = Scene::new().payer;
+fn contradicting_or_unlinked_header_is_not_accepted() {
+    let payer = Fixture::new().payer;
     // The payment contradicts an entry that the payee already holds.
     let equivocation = payer.sign(payer.next(Kind::PAYMENT, 1, 51), b"");
-    let scene = Scene::new().knows(&[equivocation.bytes]);
+    let scene = Fixture::new().with_items(&[equivocation.bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "same sequence");
     let overlap = payer.sign(payer.at(7, 1, 60, 5), b"");
-    let scene = Scene::new().knows(&[overlap.bytes]);
+    let scene = Fixture::new().with_items(&[overlap.bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "overlap across a gap");
     let close = Header { kind: Kind::CLOSE, ..payer.at(0, 1, 0, 0) };
-    let scene = Scene::new().knows(&[payer.sign(close, b"").bytes]);
+    let scene = Fixture::new().with_items(&[payer.sign(close, b"").bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "after a close");
     let later = payer.sign(payer.at(9, 0, 0, 0).into_refund(), b"");
-    let scene = Scene::new().knows(&[later.bytes]);
+    let scene = Fixture::new().with_items(&[later.bytes]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction), "serial goes back");
     // The payment contradicts the previous header sent with it.
     let misfit = |header: &mut Header| header.spent_total = amount(71);
-    assert_eq!(Scene::new().header(misfit).judge(), refuse(RefusedContradiction), "gap");
+    assert_eq!(Fixture::new().with_header(misfit).judge(), refuse(RefusedContradiction), "gap");
     let previous = |header: &mut Header| {
         header.position = Position::After { sequence: 1, previous: Hash([8; 32]) };
     };
-    assert_eq!(Scene::new().header(previous).judge(), refuse(RefusedContradiction));
+    assert_eq!(Fixture::new().with_header(previous).judge(), refuse(RefusedContradiction));
 
-    let mut scene = Scene::new();
+    let mut scene = Fixture::new();
     scene.previous = None;
     assert_eq!(scene.judge(), not_now(DeferReason::MissingPrevious));
     // A previous header from another author does not count.
@@ -225,8 +225,8 @@ fn the_header_contradicts_nothing_held() {
         let previous = first().claim.id;
         header.position = Position::After { sequence: 2, previous };
     };
-    assert_eq!(Scene::new().header(skip).judge(), not_now(DeferReason::MissingPrevious));
-    let mut scene = Scene::new().header(skip).knows(&[first().bytes]);
+    assert_eq!(Fixture::new().with_header(skip).judge(), not_now(DeferReason::MissingPrevious));
+    let mut scene = Fixture::new().with_header(skip).with_items(&[first().bytes]);
     scene.previous = None;
     assert_eq!(scene.judge(), not_now(DeferReason::MissingPrevious));
 }
@@ -242,28 +242,28 @@ impl IntoRefund for Header {
 }
 
 #[test]
-fn no_freeze_and_no_proof() {
-    let scene = Scene::new().knows(&[freeze_with(author(A, 1), |_| {})]);
+fn frozen_or_double_spending_payer_is_refused() {
+    let scene = Fixture::new().with_items(&[freeze_with(author(A, 1), |_| {})]);
     assert_eq!(scene.judge(), refuse(RefusedFrozen));
-    let payer = Scene::new().payer;
+    let payer = Fixture::new().payer;
     let pair = [40, 41].map(|minor| payer.sign(payer.at(9, 1, 500, minor), b""));
-    let scene = Scene::new().knows(&[proof(&pair[0], &pair[1])]);
+    let scene = Fixture::new().with_items(&[proof(&pair[0], &pair[1])]);
     assert_eq!(scene.judge(), refuse(RefusedContradiction));
     // A freeze signed with a revoked key has no effect, and does not mask a later genuine freeze.
     let stolen = freeze_with(author(A, 1), |freeze| freeze.epoch = 3);
     let bound = certificate(A, 2, &[(1, 2)]);
-    let mut scene = Scene::granted(|grant| grant.epoch = 2).knows(&[stolen, bound]);
+    let mut scene = Fixture::with_grant(|grant| grant.epoch = 2).with_items(&[stolen, bound]);
     assert_eq!(scene.judge(), ACCEPT);
     let real = freeze_with(author(A, 1), |freeze| (freeze.certificate, freeze.epoch) = (2, 9));
-    scene = scene.knows(&[real]);
+    scene = scene.with_items(&[real]);
     assert_eq!(scene.judge(), refuse(RefusedFrozen), "the bank's own freeze, signed later");
 }
 
 #[test]
-fn the_checkpoint_decides_what_is_before_it() {
+fn payment_must_be_consistent_with_checkpoint() {
     let payer = author(A, 1);
     let scene = |change: &dyn Fn(&mut hundi_ledger::record::checkpoint::Checkpoint)| {
-        Scene::new().knows(&[checkpoint_with(payer, 1, |record| change(record))])
+        Fixture::new().with_items(&[checkpoint_with(payer, 1, |record| change(record))])
     };
     let total = |total| {
         move |record: &mut hundi_ledger::record::checkpoint::Checkpoint| {
@@ -309,7 +309,7 @@ fn the_checkpoint_decides_what_is_before_it() {
         record.frontier = Some(Frontier { sequence: 1, hash: Hash([1; 32]) });
     });
     assert_eq!(decided.judge(), not_now(DeferReason::Decided));
-    let claim = Scene::new().entry.claim();
+    let claim = Fixture::new().entry.claim();
     let named = scene(&|record| record.names = names(&[(&claim, Outcome::Settled)]));
     assert_eq!(named.judge(), not_now(DeferReason::Decided));
 }
@@ -317,40 +317,44 @@ fn the_checkpoint_decides_what_is_before_it() {
 /// The newest checkpoint applies, in any arrival order. Sending an older one with a payment cannot
 /// reopen entries that the bank has since decided.
 #[test]
-fn a_stale_checkpoint_opens_nothing_again() {
+fn stale_checkpoint_does_not_reopen_decided_entries() {
     let payer = Writer::new(A, 1);
     let old = checkpoint_with(payer.id, 1, |record| record.carry_to = 30);
     let new = checkpoint_with(payer.id, 2, |record| {
         record.frontier = Some(Frontier { sequence: 1, hash: Hash([1; 32]) });
     });
     for records in [[old.clone(), new.clone()], [new.clone(), old.clone()]] {
-        let mut scene = Scene::new();
+        let mut scene = Fixture::new();
         for record in &records {
-            scene.node.take(record).unwrap();
+            scene.node.ingest(record).unwrap();
         }
         assert_eq!(scene.judge(), not_now(DeferReason::Decided));
     }
     // A payee that holds only the old checkpoint accepts, and reports that checkpoint's number.
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
-    assert_eq!(Scene::new().knows(&[old]).judge(), accepted);
+    assert_eq!(Fixture::new().with_items(&[old]).judge(), accepted);
 }
 
 #[test]
-fn sequence_and_window() {
+fn sequence_window_and_unsettled_limit_are_enforced() {
     let late = |grant: &mut Grant| (grant.first_sequence, grant.carry_to) = (2, 40);
-    assert_eq!(Scene::granted(late).judge(), refuse(RefusedTerms), "before the first sequence");
+    assert_eq!(
+        Fixture::with_grant(late).judge(),
+        refuse(RefusedTerms),
+        "before the first sequence"
+    );
     let narrow = |grant: &mut Grant| grant.carry_to = 0;
-    let mut payer = Scene::new().payer;
-    let mut scene = Scene::granted(narrow);
+    let mut payer = Fixture::new().payer;
+    let mut scene = Fixture::with_grant(narrow);
     // The highest `carry_to` of any held grant applies, here that of the enrolment grant.
     assert_eq!(scene.judge(), ACCEPT);
     scene.node = Node::with(&[certificate(A, 1, &[]), grant_with(payer.id, 1, narrow)]);
     assert_eq!(scene.judge(), not_now(DeferReason::BeyondWindow));
-    scene.node.take(&checkpoint_with(payer.id, 1, |record| record.carry_to = 1)).unwrap();
+    scene.node.ingest(&checkpoint_with(payer.id, 1, |record| record.carry_to = 1)).unwrap();
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
     assert_eq!(scene.judge(), accepted, "raised by a checkpoint");
 
-    let scene = |grant: fn(&mut Grant)| Scene::granted(grant).after(10);
+    let scene = |grant: fn(&mut Grant)| Fixture::with_grant(grant).after(10);
     assert_eq!(scene(|_| {}).judge(), not_now(DeferReason::TooManyUnsettled), "ten before it");
     assert_eq!(scene(|grant| grant.unsettled_max = 11).judge(), ACCEPT);
     // An entry that a checkpoint lists as settled does not count towards `unsettled_max`.
@@ -358,22 +362,22 @@ fn sequence_and_window() {
     let cp = checkpoint_with(payer.id, 1, |record| {
         record.names = names(&[(&settled.claim, Outcome::Settled)]);
     });
-    assert_eq!(scene(|_| {}).knows(&[cp]).judge(), accepted);
+    assert_eq!(scene(|_| {}).with_items(&[cp]).judge(), accepted);
     let cp = checkpoint_with(payer.id, 1, |record| {
         record.names = names(&[(&settled.claim, Outcome::Contested)]);
     });
-    assert_eq!(scene(|_| {}).knows(&[cp]).judge(), not_now(DeferReason::TooManyUnsettled));
+    assert_eq!(scene(|_| {}).with_items(&[cp]).judge(), not_now(DeferReason::TooManyUnsettled));
 }
 
 #[test]
-fn amounts_and_the_penalty() {
+fn cap_limit_and_penalty_are_enforced() {
     let pay = |minor: u64| {
-        Scene::new()
-            .header(|header| {
+        Fixture::new()
+            .with_header(|header| {
                 header.amount = amount(minor);
                 header.spent_total = amount(20 + minor);
             })
-            .expects(asked(minor))
+            .expects(request_for(minor))
     };
     assert_eq!(pay(400).judge(), ACCEPT, "the cap itself");
     assert_eq!(pay(401).judge(), refuse(RefusedLimit), "over the cap");
@@ -385,25 +389,29 @@ fn amounts_and_the_penalty() {
         (981, refuse(RefusedLimit)),
     ] {
         let mut scene = pay(minor);
-        scene.node = Scene::granted(wide).node;
+        scene.node = Fixture::with_grant(wide).node;
         assert_eq!(scene.judge(), expected, "{minor} of 1,000 with one unsettled");
     }
     // After n unsettled payments, the maximum amount is limit × max(10 − n, 3) / 10.
     for (before, cap) in [(1, 900), (2, 800), (6, 400), (7, 300), (8, 300), (9, 300)] {
         for (minor, expected) in [(cap, ACCEPT), (cap + 1, not_now(DeferReason::Penalty))] {
-            let mut scene = Scene::granted(wide).after(before);
+            let mut scene = Fixture::with_grant(wide).after(before);
             let mut header = scene.payer.next(Kind::PAYMENT, 1, minor);
             header.time = NOW;
             scene.entry = scene.payer.sign(header, b"").entry;
-            assert_eq!(scene.expects(asked(minor)).judge(), expected, "{minor} after {before}");
+            assert_eq!(
+                scene.expects(request_for(minor)).judge(),
+                expected,
+                "{minor} after {before}"
+            );
         }
     }
 }
 
 #[test]
-fn the_policy_of_the_grant() {
+fn grant_policy_restricts_payees_and_categories() {
     let allow = |payees: Vec<AuthorId>, categories: Vec<u8>| {
-        Scene::granted(move |grant| {
+        Fixture::with_grant(move |grant| {
             grant.policy = Some(Policy {
                 payees: List::new(payees).unwrap(),
                 categories: List::new(categories).unwrap(),
@@ -416,8 +424,8 @@ fn the_policy_of_the_grant() {
     assert_eq!(allow(vec![author(A, PAYEE)], vec![]), refuse(RefusedTerms), "another bank's");
     assert_eq!(allow(vec![], vec![1, 4]), refuse(RefusedTerms));
     // A bearer grant allows only payments, so a refund is refused.
-    let mut scene = Scene::granted(|grant| grant.flags = FLAG_BEARER)
-        .header(|header| header.kind = Kind::REFUND)
+    let mut scene = Fixture::with_grant(|grant| grant.flags = FLAG_BEARER)
+        .with_header(|header| header.kind = Kind::REFUND)
         .expects(Expected::Original { currency: inr(), unreturned: amount(50) });
     scene.plaintext = refund(payee(), 50);
     assert_eq!(scene.judge(), refuse(RefusedTerms));
@@ -429,26 +437,26 @@ fn refund(payee: AuthorId, sum: u64) -> Plaintext {
 }
 
 #[test]
-fn whom_and_what_it_answers() {
-    let mut scene = Scene::new();
+fn payment_must_match_payee_and_request() {
+    let mut scene = Fixture::new();
     scene.payee = author(A, PAYEE);
     assert_eq!(scene.judge(), not_now(DeferReason::NotForMe), "one key at another bank is another");
-    assert_eq!(Scene::new().expects(Expected::Unknown).judge(), refuse(RefusedRequest));
-    assert_eq!(Scene::new().expects(asked(49)).judge(), refuse(RefusedMismatch));
+    assert_eq!(Fixture::new().expects(Expected::Unknown).judge(), refuse(RefusedRequest));
+    assert_eq!(Fixture::new().expects(request_for(49)).judge(), refuse(RefusedMismatch));
     let currency = Currency::new("KES").unwrap();
     let other = Expected::Request { currency, amount: Some(amount(50)), expires: NOW + 1 };
-    assert_eq!(Scene::new().expects(other).judge(), refuse(RefusedMismatch));
+    assert_eq!(Fixture::new().expects(other).judge(), refuse(RefusedMismatch));
     let over = Expected::Request { currency: inr(), amount: None, expires: NOW - 1 };
-    assert_eq!(Scene::new().expects(over).judge(), not_now(DeferReason::RequestExpired));
+    assert_eq!(Fixture::new().expects(over).judge(), not_now(DeferReason::RequestExpired));
     let original = Expected::Original { currency: inr(), unreturned: amount(50) };
-    assert_eq!(Scene::new().expects(original).judge(), refuse(RefusedRequest), "no refund");
+    assert_eq!(Fixture::new().expects(original).judge(), refuse(RefusedRequest), "no refund");
 }
 
 #[test]
-fn refunds() {
+fn refund_is_checked_against_original() {
     let scene = |bank: BankNumber, spends: u64, sum: u64, unreturned: u64| {
-        let mut scene = Scene::new()
-            .header(|header| {
+        let mut scene = Fixture::new()
+            .with_header(|header| {
                 header.kind = Kind::REFUND;
                 header.amount = amount(spends);
                 header.spent_total = amount(20 + spends);
@@ -470,33 +478,33 @@ fn refunds() {
 }
 
 #[test]
-fn a_lying_bulletin_does_not_make_a_payee_claim_to_know_freezes() {
+fn revoked_bulletin_does_not_raise_freezes_epoch() {
     // This bulletin is from epoch 90, but certificate 2 revokes its signing key after epoch 1.
     let lie = bulletin_with(A, 90, START + 60, |_| {});
-    let scene = Scene::new().knows(&[lie, certificate(A, 2, &[(1, 1)])]);
+    let scene = Fixture::new().with_items(&[lie, certificate(A, 2, &[(1, 1)])]);
     assert_eq!(scene.judge(), ACCEPT);
 }
 
 #[test]
-fn the_payer_does_not_sign_what_nobody_would_accept() {
+fn payer_refuses_to_sign_unacceptable_payment() {
     let payer = Writer::new(A, 1);
     let log = Log::new(payer.id, Class::Money);
     let spend = |node: &Node, log: &Log, minor| {
         grant_for(&node.replica, &node.shelf, log, amount(minor), NOW).map(|grant| grant.serial.0)
     };
-    let node = Scene::new().node;
+    let node = Fixture::new().node;
     assert_eq!(spend(&node, &log, 400), Ok(1));
     assert_eq!(spend(&node, &log, 401), Err(SpendError::Cap { cap: amount(400) }));
     assert_eq!(spend(&node, &log, 1_001), Err(SpendError::Limit { left: amount(1_000) }));
     assert_eq!(spend(&Node::default(), &log, 1), Err(SpendError::NoGrant));
     // A grant that starts at a later sequence number cannot be used yet.
-    let later = Scene::granted(|grant| grant.first_sequence = 1).node;
+    let later = Fixture::with_grant(|grant| grant.first_sequence = 1).node;
     assert_eq!(spend(&later, &log, 1), Err(SpendError::NoGrant));
     // After a backup restore, the checkpoint covers entries that the local log lacks, so spending
     // is blocked.
     let behind = |change: fn(&mut hundi_ledger::record::checkpoint::Checkpoint)| {
-        let mut node = Scene::new().node;
-        node.take(&checkpoint_with(payer.id, 1, change)).unwrap();
+        let mut node = Fixture::new().node;
+        node.ingest(&checkpoint_with(payer.id, 1, change)).unwrap();
         spend(&node, &log, 1)
     };
     assert_eq!(behind(|_| {}), Ok(1));
@@ -510,10 +518,10 @@ fn the_payer_does_not_sign_what_nobody_would_accept() {
     };
     assert_eq!(behind(named), Err(SpendError::Barred));
     // Spending is also blocked if the replica holds an own entry that the local log lacks.
-    let mut node = Scene::new().node;
-    node.take(&first().bytes).unwrap();
+    let mut node = Fixture::new().node;
+    node.ingest(&first().bytes).unwrap();
     assert_eq!(spend(&node, &log, 1), Err(SpendError::Barred));
-    node.take(&freeze_with(payer.id, |_| {})).unwrap();
+    node.ingest(&freeze_with(payer.id, |_| {})).unwrap();
     assert_eq!(spend(&node, &log, 1), Err(SpendError::Barred));
 }
 
@@ -632,7 +640,7 @@ fn payer_and_payee_agree(plan: &Plan) {
 }
 
 #[test]
-fn what_the_payer_may_sign_an_honest_payee_accepts() {
+fn payee_accepts_every_payment_payer_may_sign() {
     let mut runner = proptest::test_runner::TestRunner::new(ProptestConfig {
         cases: 400,
         failure_persistence: None,

@@ -293,7 +293,7 @@ pub(crate) struct Writer {
 
 /// A signed test entry, with its encoding and its header summary.
 #[derive(Clone)]
-pub(crate) struct Written {
+pub(crate) struct SignedEntry {
     pub(crate) bytes: Vec<u8>,
     pub(crate) claim: Claim,
     pub(crate) entry: Verified<Entry>,
@@ -326,20 +326,26 @@ impl Writer {
     }
 
     /// Signs an entry with this header and body, without appending it to the log.
-    pub(crate) fn sign(&self, mut header: Header, body: &[u8]) -> Written {
+    pub(crate) fn sign(&self, mut header: Header, body: &[u8]) -> SignedEntry {
         header.body_hash = body_hash(&id(), body);
         let entry = Entry::sign(&id(), header, body.to_vec(), &author_key(self.number)).unwrap();
         let bytes = Item::Entry((*entry).clone()).encode();
-        Written { bytes, claim: entry.claim(), entry }
+        SignedEntry { bytes, claim: entry.claim(), entry }
     }
 
     /// Appends a payment of `minor` units under grant serial 1.
-    pub(crate) fn pay(&mut self, minor: u64) -> Written {
+    pub(crate) fn pay(&mut self, minor: u64) -> SignedEntry {
         self.append(Kind::PAYMENT, 1, minor, b"")
     }
 
     /// Signs the next entry and appends it to the log.
-    pub(crate) fn append(&mut self, kind: Kind, serial: u16, minor: u64, body: &[u8]) -> Written {
+    pub(crate) fn append(
+        &mut self,
+        kind: Kind,
+        serial: u16,
+        minor: u64,
+        body: &[u8],
+    ) -> SignedEntry {
         let written = self.sign(self.next(kind, serial, minor), body);
         self.last = Some(written.claim);
         written
@@ -358,7 +364,7 @@ impl Writer {
 }
 
 /// Returns the encoded double-spend proof for two contradicting entries.
-pub(crate) fn proof(a: &Written, b: &Written) -> Vec<u8> {
+pub(crate) fn proof(a: &SignedEntry, b: &SignedEntry) -> Vec<u8> {
     let proof = Proof::new(&id(), &a.entry.verified_header(), &b.entry.verified_header()).unwrap();
     Item::Proof(proof.into_inner()).encode()
 }
@@ -377,9 +383,9 @@ pub(crate) fn plaintext(payee: AuthorId) -> Plaintext {
 
 /// An in-memory item store.
 #[derive(Clone, Default)]
-pub(crate) struct MemoryShelf(pub(crate) BTreeMap<Key, Vec<u8>>);
+pub(crate) struct MemoryStore(pub(crate) BTreeMap<Key, Vec<u8>>);
 
-impl Shelf for MemoryShelf {
+impl Shelf for MemoryStore {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         self.0.item(key)
     }
@@ -393,13 +399,13 @@ impl Shelf for MemoryShelf {
 #[derive(Clone)]
 pub(crate) struct Node {
     pub(crate) replica: Replica,
-    pub(crate) shelf: MemoryShelf,
+    pub(crate) shelf: MemoryStore,
     pub(crate) faults: usize,
 }
 
 impl Default for Node {
     fn default() -> Self {
-        Self { replica: Replica::new(network()), shelf: MemoryShelf::default(), faults: 0 }
+        Self { replica: Replica::new(network()), shelf: MemoryStore::default(), faults: 0 }
     }
 }
 
@@ -408,7 +414,7 @@ impl Node {
     pub(crate) fn with(items: &[Vec<u8>]) -> Self {
         let mut node = Self::default();
         for item in items {
-            node.take(item);
+            node.ingest(item);
         }
         node
     }
@@ -442,7 +448,7 @@ impl Node {
     }
 
     /// Calls [`Node::apply`] and returns only the status, or `None` if the item is invalid.
-    pub(crate) fn take(&mut self, bytes: &[u8]) -> Option<Status> {
+    pub(crate) fn ingest(&mut self, bytes: &[u8]) -> Option<Status> {
         self.apply(bytes).map(|applied| applied.status)
     }
 
@@ -470,7 +476,7 @@ impl Node {
     /// Applies all items of `other` in dependency order.
     pub(crate) fn merge(&mut self, other: &Node) {
         for item in other.items() {
-            self.take(&item);
+            self.ingest(&item);
         }
     }
 
@@ -499,7 +505,7 @@ impl Node {
 pub(crate) struct SeededRng(pub(crate) u64);
 
 impl SeededRng {
-    pub(crate) fn roll(&mut self) -> u64 {
+    pub(crate) fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -509,7 +515,7 @@ impl SeededRng {
 
     /// Returns a random number in `0..end`.
     pub(crate) fn below(&mut self, end: u64) -> u64 {
-        self.roll() % end
+        self.next_u64() % end
     }
 
     /// Returns `true` with probability `1 / of`.

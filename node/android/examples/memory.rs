@@ -26,7 +26,7 @@ const LIMIT_MB: u64 = 60;
 fn main() -> Result<()> {
     let args: Vec<String> = std::env::args().collect();
     if let [_, label, settings] = &args[..] {
-        return phone(label, settings);
+        return measure_phone(label, settings);
     }
     let (dir, runtime) = (tempfile::tempdir()?, hundi_node::runtime::start()?);
     let origin = runtime.block_on(serve(&dir.path().join("relay")))?;
@@ -38,7 +38,7 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-fn phone(label: &str, settings: &str) -> Result<()> {
+fn measure_phone(label: &str, settings: &str) -> Result<()> {
     let (app, started) = (App::default(), Instant::now());
     let call = |path: &str, body: Value| {
         let response = app.call(&json!({ "path": path, "body": body }).to_string());

@@ -73,7 +73,7 @@ impl Background {
         lock(&self.state).decision.clone()
     }
 
-    fn unseen(&self, mut notices: Vec<Notice>) -> Vec<Notice> {
+    fn take_unseen(&self, mut notices: Vec<Notice>) -> Vec<Notice> {
         let mut state = lock(&self.state);
         notices.retain(|notice| state.seen.insert(notice.id.clone()));
         notices
@@ -82,19 +82,19 @@ impl Background {
 
 /// Spawns the background tasks, which stop when the daemon does.
 pub(crate) async fn start(node: &Arc<Node>, device: &Arc<Device>, listener: Listener) {
-    device.background.unseen(offline_notices(device).await);
+    device.background.take_unseen(offline_notices(device).await);
     let (node, device) = (Arc::clone(node), Arc::clone(device));
     tokio::spawn(async move {
         tokio::select! {
-            () = follow_payments(&node, &device, listener) => {}
-            () = follow_bank(&node, &device) => {}
-            () = follow_family(&node, &device) => {}
-            () = follow_work(&node, &device) => {}
+            () = watch_payments(&node, &device, listener) => {}
+            () = watch_bank_link(&node, &device) => {}
+            () = watch_family(&node, &device) => {}
+            () = watch_pending_work(&node, &device) => {}
         }
     });
 }
 
-async fn follow_payments(node: &Node, device: &Device, mut listener: Listener) {
+async fn watch_payments(node: &Node, device: &Device, mut listener: Listener) {
     let mut events = Vec::new();
     while listener.events.recv_many(&mut events, 1_024).await > 0 {
         if events.drain(..).any(|it| matches!(it.event, Event::PaymentChanged { .. })) {
@@ -105,11 +105,11 @@ async fn follow_payments(node: &Node, device: &Device, mut listener: Listener) {
 }
 
 /// Reschedules the wake-up alarm when the pending payments change, and records Bluetooth failures.
-async fn follow_work(node: &Node, device: &Device) {
-    let (mut last_work, mut last_failures) = (rounds::work(device).await, Vec::new());
+async fn watch_pending_work(node: &Node, device: &Device) {
+    let (mut last_work, mut last_failures) = (rounds::pending_work(device).await, Vec::new());
     loop {
         sleep(TICK).await;
-        let (work, failures) = (rounds::work(device).await, node.radio_failures());
+        let (work, failures) = (rounds::pending_work(device).await, node.radio_failures());
         if failures != last_failures {
             node.shared.events.refresh_page();
             let (maker, now) = (node.facts().maker(), device.daemon.clock().now_s());
@@ -118,7 +118,7 @@ async fn follow_work(node: &Node, device: &Device) {
             });
         }
         if device.bank.is_online() {
-            lock(&node.shared.facts).prove_network();
+            lock(&node.shared.facts).mark_bank_reachable();
         }
         if work != last_work && !node.facts().foreground {
             node.shared.events.refresh_platform();
@@ -127,7 +127,7 @@ async fn follow_work(node: &Node, device: &Device) {
     }
 }
 
-async fn follow_bank(node: &Node, device: &Device) {
+async fn watch_bank_link(node: &Node, device: &Device) {
     let (mut last_report, mut polled, mut checked) = (None, Instant::now(), Instant::now());
     // The last integrity report that the bank accepted, with its Unix time.
     let mut accepted: Option<(Option<String>, u32)> = None;
@@ -155,7 +155,7 @@ async fn follow_bank(node: &Node, device: &Device) {
 
 /// Long-polls for family notices while the wallet is closed, because a spender may be waiting for
 /// approval. In data-saving mode, polls once per connection instead.
-async fn follow_family(node: &Node, device: &Device) {
+async fn watch_family(node: &Node, device: &Device) {
     loop {
         let (mut cursor, mut pause) = (None, TICK);
         while !node.facts().foreground && device.bank.is_online() {
@@ -246,7 +246,7 @@ async fn poll_account(node: &Node, device: &Device) {
 }
 
 fn notify(node: &Node, device: &Device, notices: Vec<Notice>) {
-    let unseen = device.background.unseen(notices);
+    let unseen = device.background.take_unseen(notices);
     // In the foreground, the wallet UI shows these notices itself.
     if !node.facts().foreground {
         let preferences = Preferences::load(&node.settings.dir);

@@ -7,7 +7,7 @@ static OVERLAY: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/page"));
 
 /// Content security policy: no inline scripts, frames or workers, and connections only to the bank
 /// and to village hubs (boxes).
-const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
     img-src 'self' blob:; connect-src 'self' ws://*:4250; worker-src 'none'; base-uri 'none'; \
     form-action 'none'; frame-ancestors 'none'";
 
@@ -22,7 +22,7 @@ pub(crate) fn contents(path: &str) -> Option<&'static [u8]> {
 
 pub(crate) fn headers(path: &str) -> String {
     format!(
-        "Content-Type: {}\nContent-Security-Policy: {POLICY}\nX-Content-Type-Options: nosniff\n\
+        "Content-Type: {}\nContent-Security-Policy: {CONTENT_SECURITY_POLICY}\nX-Content-Type-Options: nosniff\n\
          Referrer-Policy: no-referrer\nCache-Control: no-store",
         kind(name(path).unwrap_or_default())
     )
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_apps_files_replace_the_laptops() {
+    fn android_assets_override_shared_assets() {
         assert_ne!(contents("/page/device.js").unwrap(), wallet_file("device.js").unwrap());
         assert_eq!(contents("/page/pay.js").unwrap(), wallet_file("pay.js").unwrap());
         assert!(contents("/").is_some() && contents("/page/groups/app.js").is_some());

@@ -192,7 +192,9 @@ pub(crate) struct Report {
 pub(crate) fn record_panics(dir: PathBuf) {
     let previous = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        let place = panic.location().map_or("unknown".to_owned(), |it| place(it.file(), it.line()));
+        let place = panic
+            .location()
+            .map_or("unknown".to_owned(), |it| short_location(it.file(), it.line()));
         let file = fs::File::options().create(true).append(true).open(dir.join(CRASHES_FILE));
         drop(file.and_then(|mut file| writeln!(file, "{place}")));
         previous(panic);
@@ -201,7 +203,7 @@ pub(crate) fn record_panics(dir: PathBuf) {
 
 /// Formats `file:line` with only the last two path components, to omit the build machine's
 /// directories.
-fn place(file: &str, line: u32) -> String {
+fn short_location(file: &str, line: u32) -> String {
     let start = file.rmatch_indices('/').nth(1).map_or(0, |(slash, _)| slash + 1);
     format!("{}:{line}", &file[start..])
 }
@@ -215,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alarm_is_missed_only_if_android_has_no_excuse() {
+    fn alarm_counts_as_missed_after_grace_period() {
         // The alarm is due at 6,000 s of uptime. Each case is observed twice, ten minutes apart.
         for (uptime_s, mut first, is_announced, is_missed) in [
             (7_700, json!({ "boot": 1, "battery_exempt": true }), false, false),
@@ -240,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_is_reported_once_with_its_location_and_without_its_message() {
+    fn panic_is_reported_once_with_location_only() {
         let dir = tempfile::tempdir().unwrap();
         record_panics(dir.path().to_owned());
         let (line, result) = (line!(), std::panic::catch_unwind(|| panic!("Asha paid 12.50")));
@@ -260,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_during_a_report_is_kept_for_the_next() {
+    fn failure_during_upload_stays_queued() {
         let mut incidents = Incidents::default();
         (0..3).for_each(|now| incidents.add_daily("scanning-failed/vivo".to_owned(), now));
         let report = incidents.report(DAY_S).unwrap();
@@ -271,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_files_start_afresh() {
+    fn corrupt_incident_files_are_tolerated() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(FILE), "{\"alarm\":").unwrap();
         fs::write(dir.path().join(CRASHES_FILE), b"\xff\n".repeat(500)).unwrap();

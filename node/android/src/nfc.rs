@@ -30,7 +30,7 @@ pub(crate) struct Tag {
 impl Tag {
     /// Sets or clears the tag's text. A read in progress then fails, so that it cannot mix two
     /// messages.
-    pub(crate) fn offer(&mut self, text: Option<&str>) -> Result<(), Refusal> {
+    pub(crate) fn set_text(&mut self, text: Option<&str>) -> Result<(), Refusal> {
         *self = Self::default();
         self.file = text.map(ndef_file).transpose()?;
         Ok(())
@@ -86,9 +86,9 @@ mod tests {
 
     const SELECT_APPLICATION: &[u8] = b"\x00\xa4\x04\x00\x07\xd2\x76\x00\x00\x85\x01\x01\x00";
 
-    fn selected(text: &str) -> Tag {
+    fn tag_with_message_selected(text: &str) -> Tag {
         let mut tag = Tag::default();
-        tag.offer(Some(text)).unwrap();
+        tag.set_text(Some(text)).unwrap();
         assert_eq!(tag.respond(SELECT_APPLICATION), OK);
         assert_eq!(tag.respond(b"\x00\xa4\x00\x0c\x02\xe1\x03"), OK);
         assert_eq!(tag.respond(b"\x00\xb0\x00\x00\x0f")[9..11], MESSAGE_ID);
@@ -97,25 +97,25 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_a_uri_record_and_a_voucher_a_text_record() {
-        let read = |text| selected(text).respond(b"\x00\xb0\x00\x00\x00");
+    fn links_encode_as_uri_and_vouchers_as_text() {
+        let read = |text| tag_with_message_selected(text).respond(b"\x00\xb0\x00\x00\x00");
         assert_eq!(read("https://a"), b"\0\x11\xc1\x01\0\0\0\x0aU\0https://a\x90\0");
         assert_eq!(read("V"), b"\0\x0b\xc1\x01\0\0\0\x04T\x02enV\x90\0");
     }
 
     #[test]
-    fn a_replaced_or_withdrawn_text_cannot_be_read() {
-        let mut tag = selected("first");
-        tag.offer(Some("second")).unwrap();
+    fn replaced_or_cleared_text_is_unreadable() {
+        let mut tag = tag_with_message_selected("first");
+        tag.set_text(Some("second")).unwrap();
         assert_eq!(tag.respond(b"\x00\xb0\x00\x00\x02"), NOT_FOUND);
-        assert!(tag.offer(Some(&"x".repeat(70_000))).is_err());
+        assert!(tag.set_text(Some(&"x".repeat(70_000))).is_err());
         assert_eq!(tag.respond(SELECT_APPLICATION), NOT_FOUND);
     }
 
     proptest! {
         #[test]
-        fn every_command_gets_a_status(instruction in prop::sample::select(&[SELECT, READ_BINARY, 0xd6]), rest in prop::collection::vec(any::<u8>(), 0..6)) {
-            let response = selected(&"x".repeat(7_000)).respond(&[vec![0, instruction], rest].concat());
+        fn arbitrary_apdu_gets_status_response(instruction in prop::sample::select(&[SELECT, READ_BINARY, 0xd6]), rest in prop::collection::vec(any::<u8>(), 0..6)) {
+            let response = tag_with_message_selected(&"x".repeat(7_000)).respond(&[vec![0, instruction], rest].concat());
             prop_assert!((2..=258).contains(&response.len()));
         }
     }

@@ -165,7 +165,7 @@ impl Node {
                 )
             }
             ("/app/nfc", Some(body)) => {
-                lock(&self.shared.tag).offer(body["text"].as_str())?;
+                lock(&self.shared.tag).set_text(body["text"].as_str())?;
                 Ok(json!({}))
             }
             ("/app/wake", Some(_)) => Ok(json!({ "next_s": rounds::run(self).await })),
@@ -181,13 +181,13 @@ impl Node {
                 });
                 Ok(json!({}))
             }
-            ("/app/unsettled", Some(_)) => Ok(json!({ "count": self.unsettled().await? })),
+            ("/app/unsettled", Some(_)) => Ok(json!({ "count": self.count_unsettled().await? })),
             ("/app/sync", Some(_)) => {
                 self.joined_device().await?.bank.sync_now();
                 Ok(json!({}))
             }
             ("/app/self-test", Some(_)) => Ok(self_test::run(self).await),
-            ("/app/forget", Some(_)) => Ok(self.forget().await.map(|()| json!({}))?),
+            ("/app/forget", Some(_)) => Ok(self.delete_wallet().await.map(|()| json!({}))?),
             ("/v1/phone", None) => Ok(self.status().await?),
             ("/v1/bank", None) => Ok(json!(self.client.bank().await?)),
             ("/v1/join", Some(body)) => Ok(self.join(body).await?),
@@ -273,7 +273,7 @@ impl Node {
     }
 
     /// Counts the user's payments and vouchers that may not have reached the bank.
-    async fn unsettled(self: &Arc<Self>) -> Result<usize, Refusal> {
+    async fn count_unsettled(self: &Arc<Self>) -> Result<usize, Refusal> {
         let Some(device) = self.device().await? else { return Ok(0) };
         let history = device.daemon.ask(|engine, shelf| wallet::history(engine, shelf)).await;
         let payments = history.map_err(Refusal::conflict)?.payments;
@@ -311,7 +311,7 @@ impl Node {
     }
 
     /// Deletes the wallet of a phone that the bank has blocked, so that the phone can enrol again.
-    async fn forget(&self) -> Result<(), Problem> {
+    async fn delete_wallet(&self) -> Result<(), Problem> {
         let mut slot = self.device.lock().await;
         let Some(device) = slot.clone() else { return Ok(()) };
         if device.api.call("/v1/phone", None).await?["frozen"] != true {

@@ -82,7 +82,7 @@ pub(crate) fn of_history(history: &History) -> Vec<Notice> {
             (true, false) if is_accepted => Kind::Received,
             _ => return None,
         };
-        let sum = sum(payment.amount_minor, &payment.currency)?;
+        let sum = format_amount(payment.amount_minor, &payment.currency)?;
         Some(Notice {
             id: format!("{}-{kind:?}", payment.id),
             kind,
@@ -102,7 +102,8 @@ pub(crate) fn of_account(account: &Account, since: u64) -> Vec<Notice> {
     let notices = lines.filter_map(|line| {
         let minor = u64::try_from(line.change_minor).ok()?;
         let count = counts.entry((line.at, minor)).and_modify(|it| *it += 1).or_insert(1);
-        let (id, sum) = (format!("{}-{minor}-{count}", line.at), sum(minor, &account.currency)?);
+        let (id, sum) =
+            (format!("{}-{minor}-{count}", line.at), format_amount(minor, &account.currency)?);
         Some(Notice { id, kind: Kind::Received, sum, name: line.name.clone() })
     });
     notices.collect()
@@ -111,7 +112,7 @@ pub(crate) fn of_account(account: &Account, since: u64) -> Vec<Notice> {
 /// Returns notices for the payment requests made since the Unix time `since`.
 pub(crate) fn of_requests(requests: &Requests, since: u64) -> Vec<Notice> {
     let notices = requests.requests.iter().filter(|it| it.at >= since).filter_map(|it| {
-        let sum = sum(it.amount_minor, &it.currency)?;
+        let sum = format_amount(it.amount_minor, &it.currency)?;
         Some(Notice { id: it.id.clone(), kind: Kind::Requested, sum, name: Some(it.name.clone()) })
     });
     notices.collect()
@@ -123,14 +124,14 @@ pub(crate) fn of_family(view: &Value, since: u64) -> Vec<Notice> {
     let notices = all.filter(|it| it["at"].as_u64() >= Some(since)).filter_map(|it| {
         let text = |field: &str| it[field].as_str().map(str::to_owned);
         let kind = Kind::Family { title: format!("note-{}", text("what")?), payee: text("payee") };
-        let sum = sum(it["amount_minor"].as_u64()?, &text("currency")?)?;
+        let sum = format_amount(it["amount_minor"].as_u64()?, &text("currency")?)?;
         Some(Notice { id: text("id")?, kind, sum, name: text("name") })
     });
     notices.collect()
 }
 
 /// Formats an amount for display and text-to-speech, without a trailing `.00`.
-fn sum(minor: u64, code: &str) -> Option<String> {
+fn format_amount(minor: u64, code: &str) -> Option<String> {
     let currency = money::parse_currency(code).ok()?;
     let number = money::show_number(minor, currency);
     let number = number.strip_suffix(".00").unwrap_or(&number);
@@ -155,8 +156,8 @@ impl Notice {
         let speak = preferences.speak && self.kind == Kind::Received;
         let event = json!({
             "id": self.id,
-            "title": self.fill(words, title, self.name.as_deref())?,
-            "text": self.fill(words, if other.is_some() { text } else { "note-open" }, other.as_deref())?,
+            "title": self.render_template(words, title, self.name.as_deref())?,
+            "text": self.render_template(words, if other.is_some() { text } else { "note-open" }, other.as_deref())?,
             "language": language,
             "show": preferences.notify,
             "speak": speak,
@@ -164,7 +165,7 @@ impl Notice {
         (preferences.notify || speak).then(|| json!({ "notify": event }))
     }
 
-    fn fill(&self, words: &Words, key: &str, name: Option<&str>) -> Option<String> {
+    fn render_template(&self, words: &Words, key: &str, name: Option<&str>) -> Option<String> {
         let name = name.unwrap_or_default();
         Some(words.get(key)?.replace("{sum}", &self.sum).replace("{name}", name))
     }
@@ -175,7 +176,7 @@ mod tests {
     use super::*;
 
     fn event(kind: Kind, language: &str, notify: bool) -> Option<Value> {
-        let (sum, name) = (sum(1_250, "INR").unwrap(), Some("{sum}".to_owned()));
+        let (sum, name) = (format_amount(1_250, "INR").unwrap(), Some("{sum}".to_owned()));
         let preferences = Preferences {
             language: language.to_owned(),
             notify,
@@ -186,13 +187,13 @@ mod tests {
     }
 
     #[test]
-    fn a_name_stays_text_and_an_unknown_language_is_english() {
+    fn name_is_literal_and_language_defaults_to_english() {
         let event = &event(Kind::Received, "xx", true).unwrap()["notify"];
         assert_eq!([&event["title"], &event["text"]], ["₹12.50 has arrived", "from {sum}"]);
     }
 
     #[test]
-    fn a_family_notice_names_spender_and_payee() {
+    fn family_notice_includes_spender_and_payee() {
         let view = json!({ "notices": [{
             "what": "family-asked", "id": "a", "at": 7, "name": "Ravi", "payee": "Tea",
             "amount_minor": 500, "currency": "INR",
@@ -204,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn only_received_money_is_spoken() {
+    fn only_received_payments_are_spoken() {
         assert_eq!(event(Kind::Received, "hi", false).unwrap()["notify"]["language"], "hi");
         for kind in [Kind::Requested, Kind::FailedIn, Kind::FailedOut] {
             assert_eq!(event(kind.clone(), "hi", false), None);

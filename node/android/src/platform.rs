@@ -100,7 +100,10 @@ impl Facts {
             ("wifi-off", !self.has_wifi()),
             ("nfc-off", self.nfc == "off"),
         ];
-        let all = present(bluetooth).take(1).chain(failures.iter().copied()).chain(present(others));
+        let all = active_names(bluetooth)
+            .take(1)
+            .chain(failures.iter().copied())
+            .chain(active_names(others));
         all.filter(|_| self.sdk > 0).collect()
     }
 
@@ -141,7 +144,7 @@ impl Facts {
 
     /// Records that the bank is reachable over the default network, even if Android has not
     /// validated it.
-    pub(crate) fn prove_network(&mut self) {
+    pub(crate) fn mark_bank_reachable(&mut self) {
         if !self.has_internet() {
             self.proven_network = Some(self.default_network);
         }
@@ -180,7 +183,7 @@ impl Facts {
         let derived =
             [("software-keystore", keystore == "software"), ("no-screen-lock", !self.screen_lock)];
         let mut signals = self.signals.clone();
-        signals.extend(present(derived).map(str::to_owned));
+        signals.extend(active_names(derived).map(str::to_owned));
         let report = json!({
             "signals": signals,
             "sdk": sdk,
@@ -192,7 +195,9 @@ impl Facts {
     }
 }
 
-fn present<const N: usize>(all: [(&'static str, bool); N]) -> impl Iterator<Item = &'static str> {
+fn active_names<const N: usize>(
+    all: [(&'static str, bool); N],
+) -> impl Iterator<Item = &'static str> {
     all.into_iter().filter_map(|(name, is_present)| is_present.then_some(name))
 }
 
@@ -201,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bluetooth_problems_are_shown_in_the_order_of_their_fixes() {
+    fn bluetooth_problems_appear_in_fix_order() {
         let mut facts = Facts { sdk: 30, bluetooth_supported: true, ..Facts::default() };
         assert_eq!(facts.problems(true, &[])[..2], ["nearby-permission", "battery"]);
         facts.nearby_permission = true;
@@ -214,13 +219,13 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_concluded_before_the_first_report() {
+    fn unreported_platform_has_no_problems_or_integrity_report() {
         assert!(Facts::default().problems(true, &[]).is_empty());
         assert_eq!(Facts::default().integrity_report(), None);
     }
 
     #[test]
-    fn the_bank_is_reached_over_mobile_data_beside_a_wifi_without_internet() {
+    fn bank_connections_bypass_non_default_wifi() {
         let routes = |wifi_network, default_network| {
             let facts = Facts { wifi_network, default_network, ..Facts::default() };
             (facts.binds_wifi(), facts.bank_network())
@@ -232,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bank_is_reached_over_mobile_data_when_that_wifi_is_the_default() {
+    fn bank_uses_cellular_when_default_wifi_is_offline() {
         let stayed =
             Facts { wifi_network: 1, default_network: 1, unvalidated: true, ..Facts::default() };
         assert!(stayed.needs_cellular() && !stayed.has_internet() && !stayed.is_metered());
@@ -242,7 +247,7 @@ mod tests {
             granted.has_internet() && granted.is_metered() && !granted.has_same_networks(&stayed)
         );
         let mut free = Facts { wifi_network: 0, ..stayed };
-        free.prove_network();
+        free.mark_bank_reachable();
         assert!(free.has_internet() && !Facts { default_network: 3, ..free }.has_internet());
         let repaired = Facts { unvalidated: false, ..granted };
         assert_eq!((repaired.needs_cellular(), repaired.bank_network()), (false, None));

@@ -19,13 +19,13 @@ pub(crate) const ROUND_MAX: Duration = Duration::from_secs(25);
 /// Seconds until the next alarm before enrolment, and as a fallback in case a round never ends.
 const FALLBACK_S: u64 = 30 * 60;
 /// Interval between checks of whether a sync round has finished.
-const STEP: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time allowed for the bank link, which checks once a second, to start a due connection.
 const UPLINK_WAIT: Duration = Duration::from_millis(1_200);
 /// Time allowed for Wi-Fi peers to connect, equal to the duration of a Bluetooth scan.
 const WIFI_WAIT: Duration = Duration::from_secs(4);
 
-pub(crate) async fn work(device: &Device) -> Work {
+pub(crate) async fn pending_work(device: &Device) -> Work {
     let now = device.daemon.clock().now_s();
     let work = device.daemon.ask(move |engine, _| Work {
         has_own: engine.uplink_demand(now).is_some_and(|it| it != UplinkDemand::Others),
@@ -36,7 +36,7 @@ pub(crate) async fn work(device: &Device) -> Work {
 
 async fn situation(node: &Node, device: &Device, facts: &Facts) -> Situation {
     Situation {
-        work: work(device).await,
+        work: pending_work(device).await,
         carry: Preferences::load(&node.settings.dir).carry,
         is_charging: facts.charging,
         saves_battery: facts.battery_saver,
@@ -85,7 +85,7 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
     }
     let mut has_polled = false;
     loop {
-        sleep(STEP).await;
+        sleep(POLL_INTERVAL).await;
         if bank.is_online() && !has_polled {
             background::poll_bank(node, device, started).await;
             background::poll_family(node, device, None).await;

@@ -60,14 +60,14 @@ pub(crate) struct Situation {
 }
 
 impl Situation {
-    pub(crate) fn carries(&self) -> bool {
+    pub(crate) fn relays_for_others(&self) -> bool {
         let is_chosen =
             self.carry == Carry::Always || self.carry == Carry::Charging && self.is_charging;
         is_chosen && !self.saves_battery
     }
 
     fn has_work(&self) -> bool {
-        self.work.has_own || self.carries() && self.work.entries > 0
+        self.work.has_own || self.relays_for_others() && self.work.entries > 0
     }
 }
 
@@ -172,7 +172,7 @@ impl Schedule {
 
     fn mesh_due_s(&self) -> Option<u64> {
         let pause_s = if self.situation.has_work() { self.pause_s } else { PAUSE_MAX_S };
-        (self.situation.has_work() || self.situation.carries())
+        (self.situation.has_work() || self.situation.relays_for_others())
             .then_some(self.mesh_round_s + pause_s)
     }
 
@@ -203,7 +203,7 @@ mod tests {
     };
 
     /// Returns a schedule whose wallet has just been closed.
-    fn closed(situation: Situation) -> Schedule {
+    fn schedule_after_close(situation: Situation) -> Schedule {
         let mut schedule = Schedule::default();
         schedule.observe(0, 0, Situation { is_wallet_open: true, ..situation });
         schedule.observe(0, 0, situation);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     /// Simulates `N` rounds, and returns the minutes before each, negated for a bank-only round.
-    fn pauses<const N: usize>(schedule: &mut Schedule) -> [i64; N] {
+    fn round_intervals<const N: usize>(schedule: &mut Schedule) -> [i64; N] {
         [(); N].map(|()| {
             let pause_s = schedule.wake_in_s();
             schedule.observe(schedule.now_s + pause_s, schedule.awake_ms, schedule.situation);
@@ -220,49 +220,55 @@ mod tests {
     }
 
     #[test]
-    fn rounds_back_off_until_a_new_payment_arrives() {
-        let mut schedule = closed(CARRYING);
-        assert_eq!(pauses(&mut schedule), [1, 2, 4, 8, 15, 15]);
+    fn rounds_back_off_and_reset_on_new_payment() {
+        let mut schedule = schedule_after_close(CARRYING);
+        assert_eq!(round_intervals(&mut schedule), [1, 2, 4, 8, 15, 15]);
         let more = Situation { work: Work { has_own: false, entries: 2 }, ..CARRYING };
         schedule.observe(schedule.now_s + 100, 0, more);
-        assert_eq!(pauses(&mut schedule), [1, 2]);
+        assert_eq!(round_intervals(&mut schedule), [1, 2]);
     }
 
     #[test]
-    fn a_connected_phone_polls_between_scans() {
+    fn online_phone_polls_bank_between_scans() {
         let idle = Situation { work: Work::default(), has_internet: true, ..CARRYING };
-        assert_eq!(pauses(&mut closed(idle)), [-5, -5, 5, -5]);
-        let mut unreachable = closed(idle);
+        assert_eq!(round_intervals(&mut schedule_after_close(idle)), [-5, -5, 5, -5]);
+        let mut unreachable = schedule_after_close(idle);
         (0..FAILED_ROUNDS_MAX).for_each(|_| unreachable.end_round(false, false));
-        assert_eq!(pauses(&mut unreachable), [15, 15]);
-        assert_eq!(pauses(&mut closed(Situation { saves_battery: true, ..idle })), [-30, -30]);
+        assert_eq!(round_intervals(&mut unreachable), [15, 15]);
+        assert_eq!(
+            round_intervals(&mut schedule_after_close(Situation { saves_battery: true, ..idle })),
+            [-30, -30]
+        );
     }
 
     #[test]
-    fn the_owner_and_battery_saver_stop_carrying_but_not_own_payments() {
+    fn own_payments_sync_while_relaying_is_disabled() {
         let charging = Situation { carry: Carry::Charging, ..CARRYING };
-        assert_eq!(pauses(&mut closed(Situation { is_charging: true, ..charging })), [1, 2]);
+        assert_eq!(
+            round_intervals(&mut schedule_after_close(Situation { is_charging: true, ..charging })),
+            [1, 2]
+        );
         let never = Situation { carry: Carry::Never, is_charging: true, ..CARRYING };
         for paused in [charging, never, Situation { saves_battery: true, ..CARRYING }] {
-            assert_eq!(pauses(&mut closed(paused)), [-30, -30]);
+            assert_eq!(round_intervals(&mut schedule_after_close(paused)), [-30, -30]);
             let own = Situation { work: Work { has_own: true, entries: 1 }, ..paused };
-            assert_eq!(pauses(&mut closed(own)), [1, 2]);
+            assert_eq!(round_intervals(&mut schedule_after_close(own)), [1, 2]);
         }
     }
 
     #[test]
-    fn a_returning_network_starts_a_round_only_for_waiting_payments() {
+    fn reconnect_triggers_round_only_with_pending_payments() {
         for (work, wake_in_s) in [(CARRYING.work, 1), (Work::default(), 290)] {
-            let mut schedule = closed(Situation { work, ..CARRYING });
+            let mut schedule = schedule_after_close(Situation { work, ..CARRYING });
             schedule.observe(10, 0, Situation { work, has_internet: true, ..CARRYING });
             assert_eq!(schedule.wake_in_s(), wake_in_s);
         }
     }
 
     #[test]
-    fn busy_neighbours_cannot_postpone_a_round_for_ever() {
+    fn busy_peers_cannot_starve_sync_rounds() {
         for (awake_ms, step_s, round_at_s) in [(0, 20, 60), (200_000, 40, DELAY_MAX_S)] {
-            let mut schedule = closed(CARRYING);
+            let mut schedule = schedule_after_close(CARRYING);
             for step in 1..round_at_s / step_s {
                 let work = Work { has_own: false, entries: 1 + usize::try_from(step).unwrap() };
                 schedule.observe(
@@ -276,9 +282,9 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_comes_after_a_resting_link_is_due() {
-        let mut schedule = closed(Situation { carry: Carry::Never, ..CARRYING });
-        assert_eq!(pauses(&mut schedule), [-30]);
+    fn heartbeat_interval_starts_after_round_ends() {
+        let mut schedule = schedule_after_close(Situation { carry: Carry::Never, ..CARRYING });
+        assert_eq!(round_intervals(&mut schedule), [-30]);
         schedule.end_round(false, true);
         schedule.observe(schedule.now_s + 5, 5_000, schedule.situation);
         assert!(schedule.wake_in_s() > 30 * 60);
@@ -287,7 +293,7 @@ mod tests {
     proptest! {
         /// The awake-time budget holds for any sequence of states and round durations.
         #[test]
-        fn a_day_of_rounds_takes_at_most_24_minutes(
+        fn daily_awake_time_is_at_most_24_minutes(
             steps in prop::collection::vec((any::<[bool; 4]>(), 0..4_usize, 1..=ROUND_MAX.as_secs()), 1..9),
         ) {
             let (mut schedule, mut now_s, mut awake_s) = (Schedule::default(), 0, 0);

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 /// Time allowed for one Bluetooth scan.
-const SCAN: Duration = Duration::from_secs(5);
+const SCAN_DURATION: Duration = Duration::from_secs(5);
 /// Maximum number of scan attempts, enough to outlast Android's limit of five scans in 30 seconds.
 const SCANS_MAX: usize = 8;
 /// Time allowed for late results of the previous scan to arrive.
@@ -25,19 +25,24 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
     let (facts, radio) = (node.facts(), &node.shared.radio);
     let device = node.device().await;
     let storage = match &device {
-        Ok(_) => storage(&node.settings.dir).unwrap_or_else(|error| (false, error.to_string())),
+        Ok(_) => {
+            check_storage(&node.settings.dir).unwrap_or_else(|error| (false, error.to_string()))
+        }
         Err(refusal) => (false, refusal.detail.clone()),
     };
     let device = device.unwrap_or_default();
     radio.wake();
-    let (bank, clock) = bank(node).await;
+    let (bank, clock) = check_bank(node).await;
     let (bluetooth, psm) = match device.as_ref().and_then(|it| it.daemon.bluetooth()) {
         Some(Adapter::On { psm, .. }) => ((true, "on".to_owned()), psm),
         Some(_) => ((false, facts.problems(true, &[]).first().unwrap_or(&"off").to_string()), None),
         None => ((false, "starts after joining".to_owned()), None),
     };
-    let filter =
-        if bluetooth.0 { filter(radio).await } else { (false, "needs Bluetooth".to_owned()) };
+    let filter = if bluetooth.0 {
+        check_scan_filter(radio).await
+    } else {
+        (false, "needs Bluetooth".to_owned())
+    };
     let failures = node.failures();
     let bluetooth = node.radio_failures().first().map_or(bluetooth, |it| (false, (*it).to_owned()));
     let (nearby, sightings) = (radio.nearby(), radio.sightings());
@@ -78,7 +83,7 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
 
 /// Compares Bluetooth scans with and without the hardware filter, which Android requires for scans
 /// while the screen is off.
-async fn filter(radio: &Host) -> Outcome {
+async fn check_scan_filter(radio: &Host) -> Outcome {
     let mut unfiltered = scan(radio, 1).await;
     if radio.nearby() == 0 {
         return (false, "needs a device nearby".to_owned());
@@ -98,7 +103,7 @@ async fn scan(radio: &Host, scans_max: usize) -> u64 {
     let before = radio.sightings();
     for _ in 0..scans_max {
         radio.wake();
-        sleep(SCAN).await;
+        sleep(SCAN_DURATION).await;
         if radio.sightings() > before {
             break;
         }
@@ -106,7 +111,7 @@ async fn scan(radio: &Host, scans_max: usize) -> u64 {
     radio.sightings() - before
 }
 
-fn storage(dir: &Path) -> anyhow::Result<Outcome> {
+fn check_storage(dir: &Path) -> anyhow::Result<Outcome> {
     std::fs::create_dir_all(dir)?;
     let (file, started) = (dir.join("self-test"), Instant::now());
     replace_private(&file, &[0; 4096])?;
@@ -118,7 +123,7 @@ fn storage(dir: &Path) -> anyhow::Result<Outcome> {
 }
 
 /// Checks that the bank is reachable, and compares the phone's clock with the bank's.
-async fn bank(node: &Node) -> (Outcome, Outcome) {
+async fn check_bank(node: &Node) -> (Outcome, Outcome) {
     let started = Instant::now();
     match node.client.bank().await {
         Ok(bank) => {

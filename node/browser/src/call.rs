@@ -121,8 +121,8 @@ impl Call {
     ///
     /// # Errors
     /// Fails if the input is truncated or is not a valid call.
-    pub fn decode(said: &[u8]) -> Result<(Self, &[u8]), String> {
-        let (length, rest) = said.split_first_chunk().ok_or("the call has no length prefix")?;
+    pub fn decode(input: &[u8]) -> Result<(Self, &[u8]), String> {
+        let (length, rest) = input.split_first_chunk().ok_or("the call has no length prefix")?;
         let length = u32::from_le_bytes(*length) as usize;
         let (json, bytes) = rest.split_at_checked(length).ok_or("the call is truncated")?;
         Ok((serde_json::from_slice(json).map_err(|error| error.to_string())?, bytes))
@@ -136,47 +136,47 @@ impl Call {
 
 impl Reply {
     /// Sets the log write, placing its bytes before those of any frames.
-    pub(crate) fn writes(&mut self, write: Write, bytes: Vec<u8>) {
+    pub(crate) fn set_write(&mut self, write: Write, bytes: Vec<u8>) {
         let frames = std::mem::replace(&mut self.bytes, bytes);
         self.bytes.extend(frames);
         self.write = Some(write);
     }
 
-    pub(crate) fn sends(&mut self, line: &str, frame: &[u8]) {
+    pub(crate) fn push_frame(&mut self, line: &str, frame: &[u8]) {
         self.frames.push((line.to_owned(), frame.len()));
         self.bytes.extend(frame);
     }
 
     /// Attaches a complete courier parcel. No frames are sent in the same call.
-    pub(crate) fn gives(&mut self, payments: u32, parcel: &[u8]) {
+    pub(crate) fn set_parcel(&mut self, payments: u32, parcel: &[u8]) {
         self.parcel = Some(payments);
         self.bytes.extend(parcel);
     }
 
     /// Sets the error response to the page's request.
-    pub(crate) fn refuses(&mut self, refusal: Refusal) {
+    pub(crate) fn set_error(&mut self, refusal: Refusal) {
         self.refused = Some(refusal.into());
     }
 
     /// Creates a 503 reply for a log that cannot be opened.
-    pub(crate) fn unusable(error: LogError) -> Self {
+    pub(crate) fn log_error(error: LogError) -> Self {
         let mut reply = Self::default();
-        reply.refuses(Refusal { status: 503, ..Refusal::input(error) });
+        reply.set_error(Refusal { status: 503, ..Refusal::input(error) });
         reply
     }
 
     /// Creates a reply for a malformed call from the worker.
-    pub(crate) fn broken(error: &str) -> Self {
+    pub(crate) fn protocol_error(error: &str) -> Self {
         let mut reply = Self::default();
-        reply.refuses(Refusal::input(error));
+        reply.set_error(Refusal::input(error));
         reply
     }
 
     /// Encodes the reply, prefixed with its total length.
     pub fn encode(&self) -> Vec<u8> {
-        let said = framed(self, &self.bytes);
-        let length = u32::try_from(said.len()).unwrap_or(u32::MAX);
-        [&length.to_le_bytes()[..], &said].concat()
+        let body = framed(self, &self.bytes);
+        let length = u32::try_from(body.len()).unwrap_or(u32::MAX);
+        [&length.to_le_bytes()[..], &body].concat()
     }
 
     /// Splits the binary data into the log write and the frames.

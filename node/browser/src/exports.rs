@@ -8,15 +8,15 @@ use std::cell::RefCell;
 
 thread_local! {
     static PHONE: RefCell<Phone> = RefCell::new(Phone::default());
-    static SAID: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
-    static ANSWERED: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    static INPUT: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    static OUTPUT: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Allocates an input buffer of `bytes` bytes, which the caller fills before calling
 /// [`hundi_call`].
 #[unsafe(no_mangle)]
 pub extern "C" fn hundi_room(bytes: usize) -> *mut u8 {
-    SAID.with_borrow_mut(|said| {
+    INPUT.with_borrow_mut(|said| {
         *said = vec![0; bytes];
         said.as_mut_ptr()
     })
@@ -26,12 +26,12 @@ pub extern "C" fn hundi_room(bytes: usize) -> *mut u8 {
 /// until the next call.
 #[unsafe(no_mangle)]
 pub extern "C" fn hundi_call() -> *const u8 {
-    let said = SAID.take();
-    let reply = match Call::decode(&said) {
+    let input = INPUT.take();
+    let reply = match Call::decode(&input) {
         Ok((call, bytes)) => PHONE.with_borrow_mut(|phone| phone.call(call, bytes)),
-        Err(error) => Reply::broken(&error),
+        Err(error) => Reply::protocol_error(&error),
     };
-    ANSWERED.with_borrow_mut(|answered| {
+    OUTPUT.with_borrow_mut(|answered| {
         *answered = reply.encode();
         answered.as_ptr()
     })

@@ -60,12 +60,12 @@ pub fn begin(generation: u32, all: &[u8]) -> Vec<u8> {
 pub fn record(generation: u32, number: u32, content: &[u8]) -> Vec<u8> {
     let length = u32::try_from(content.len()).unwrap_or(u32::MAX);
     let mut record = [number.to_le_bytes(), length.to_le_bytes()].concat();
-    record.extend(check(generation, number, content));
+    record.extend(checksum(generation, number, content));
     record.extend(content);
     record
 }
 
-fn check(generation: u32, number: u32, content: &[u8]) -> [u8; CHECK_BYTES] {
+fn checksum(generation: u32, number: u32, content: &[u8]) -> [u8; CHECK_BYTES] {
     let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 browser log v1");
     hasher.update(&generation.to_le_bytes()).update(&number.to_le_bytes()).update(content);
     let mut check = [0; CHECK_BYTES];
@@ -87,7 +87,7 @@ pub fn read(file: &[u8]) -> Result<Option<Contents>, LogError> {
         return Err(LogError::Newer);
     }
     let mut contents = Contents { generation, records: Vec::new(), end: HEADER_BYTES };
-    while let Some(content) = next(file, generation, contents.records.len(), contents.end) {
+    while let Some(content) = read_record(file, generation, contents.records.len(), contents.end) {
         contents.records.push(content.to_vec());
         contents.end += RECORD_BYTES + content.len();
     }
@@ -100,7 +100,7 @@ pub fn read(file: &[u8]) -> Result<Option<Contents>, LogError> {
             let number = number as usize;
             number > known
                 && number - known < file.len()
-                && next(file, generation, number, at).is_some()
+                && read_record(file, generation, number, at).is_some()
         })
     });
     if later {
@@ -111,13 +111,13 @@ pub fn read(file: &[u8]) -> Result<Option<Contents>, LogError> {
 
 /// Returns the payload of record `number` at offset `at`, if it is complete and its checksum
 /// matches.
-fn next(file: &[u8], generation: u32, number: usize, at: usize) -> Option<&[u8]> {
+fn read_record(file: &[u8], generation: u32, number: usize, at: usize) -> Option<&[u8]> {
     let (head, rest) = file.get(at..)?.split_first_chunk::<RECORD_BYTES>()?;
     let number = u32::try_from(number).ok()?;
     let length = u32::from_le_bytes([head[4], head[5], head[6], head[7]]) as usize;
     let content = rest.get(..length)?;
     let whole =
-        head[..4] == number.to_le_bytes() && head[8..] == check(generation, number, content);
+        head[..4] == number.to_le_bytes() && head[8..] == checksum(generation, number, content);
     whole.then_some(content)
 }
 
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn cut_at_any_byte_the_whole_records_are_there() {
+    fn truncated_log_keeps_complete_records() {
         let (file, ends) = file();
         for cut in 0..=file.len() {
             let whole = ends.iter().filter(|end| **end <= cut).count();
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_of_other_bytes_is_no_damage() {
+    fn garbage_tail_is_ignored() {
         let (mut file, ends) = file();
         file.extend([0; 40]);
         assert_eq!(read(&file).unwrap().unwrap().end, ends[3]);
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_byte_before_the_last_record_is_noticed() {
+    fn corruption_before_last_record_is_detected() {
         let (file, ends) = file();
         for at in HEADER_BYTES..ends[2] {
             let mut damaged = file.clone();
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_code_is_not_overwritten() {
+    fn newer_format_version_is_rejected() {
         let mut file = begin(1, b"all");
         file[8] = 2;
         assert_eq!(read(&file), Err(LogError::Newer));

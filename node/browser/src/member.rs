@@ -46,7 +46,7 @@ pub(crate) struct Identity {
 
 /// Error restoring the device from its stored state.
 #[derive(Debug, Error)]
-pub(crate) enum MemberError {
+pub(crate) enum RestoreError {
     #[error("the bank's network cannot be read: {0}")]
     Network(#[from] DecodeError),
     #[error("{0}")]
@@ -65,19 +65,19 @@ impl Identity {
 struct Link {
     id: LinkId,
     end: End,
-    said_ms: u64,
+    last_sent_ms: u64,
     /// The village hub (box) expected at the other end; `None` for the bank.
-    near: Option<BoxName>,
+    expected_box: Option<BoxName>,
     /// Whether the hub has authenticated with the expected key.
     is_proved: bool,
     parcel: ParcelReceiver,
 }
 
 impl Link {
-    fn say(&mut self, at: &CallContext, line: &str, message: &[u8], reply: &mut Reply) {
+    fn send_message(&mut self, at: &CallContext, line: &str, message: &[u8], reply: &mut Reply) {
         if let Some(frame) = self.end.message(message) {
-            self.said_ms = at.now_ms;
-            reply.sends(line, &frame);
+            self.last_sent_ms = at.now_ms;
+            reply.push_frame(line, &frame);
         }
     }
 }
@@ -91,7 +91,7 @@ pub(crate) struct CallContext {
 
 impl CallContext {
     /// Derives 32 new random bytes from the call's entropy.
-    pub(crate) fn draw(&mut self) -> [u8; 32] {
+    pub(crate) fn random_bytes(&mut self) -> [u8; 32] {
         self.entropy = blake3::derive_key("hundi 2026 browser entropy", &self.entropy);
         blake3::derive_key("hundi 2026 browser draw", &self.entropy)
     }
@@ -102,26 +102,26 @@ impl CallContext {
 }
 
 /// A device that has keys: its engine and open connections.
-pub(crate) struct Member {
+pub(crate) struct DeviceState {
     pub(crate) network: Network,
     engine: Engine,
     /// Names of the hub connections on which an unexpected key authenticated.
     pub(crate) replaced: BTreeSet<String>,
-    lines: BTreeMap<String, Link>,
-    links: u64,
-    given: u64,
+    connections: BTreeMap<String, Link>,
+    last_link_id: u64,
+    last_batch: u64,
     wake_ms: Option<u64>,
 }
 
-impl Member {
+impl DeviceState {
     /// Restores the device from its store.
-    pub(crate) fn open(identity: &Identity, store: &Store) -> Result<Self, MemberError> {
+    pub(crate) fn open(identity: &Identity, store: &Store) -> Result<Self, RestoreError> {
         let network = Network::decode(&identity.genesis)?;
         let keys = identity.keys();
         let author = keys.author;
         let config = Config { scope_bits: SCOPE_BITS, links: LINKS_MAX, ..Config::default() };
         let mut opening =
-            EngineLoader::new(&config, network.clone(), Some(author), store.about_banks());
+            EngineLoader::new(&config, network.clone(), Some(author), store.bank_items());
         store.state().for_each(|(key, bytes)| opening.state(key, bytes));
         let engine = if opening.is_complete() {
             opening.finish(config, Some(keys), store)?
@@ -138,7 +138,15 @@ impl Member {
             )?
         };
         let (replaced, lines) = Default::default();
-        Ok(Self { network, engine, replaced, lines, links: 0, given: 0, wake_ms: None })
+        Ok(Self {
+            network,
+            engine,
+            replaced,
+            connections: lines,
+            last_link_id: 0,
+            last_batch: 0,
+            wake_ms: None,
+        })
     }
 
     pub(crate) fn engine(&self) -> &Engine {
@@ -147,27 +155,27 @@ impl Member {
 
     pub(crate) fn is_online(&self) -> bool {
         let peers = self.engine.peers();
-        self.lines.get(BANK).is_some_and(|link| peers.iter().any(|peer| peer.link == link.id))
+        self.connections.get(BANK).is_some_and(|link| peers.iter().any(|peer| peer.link == link.id))
     }
 
     /// Returns the usable village hubs: those that have authenticated and completed a sync session.
     pub(crate) fn boxes(&self) -> impl Iterator<Item = &BoxName> {
         let peers = self.engine.peers();
         let is_met = move |id| peers.iter().any(|peer| peer.link == id && peer.in_sync.is_some());
-        let links = self.lines.values().filter(move |link| link.is_proved && is_met(link.id));
-        links.filter_map(|link| link.near.as_ref())
+        let links = self.connections.values().filter(move |link| link.is_proved && is_met(link.id));
+        links.filter_map(|link| link.expected_box.as_ref())
     }
 
     /// Returns the time of the next engine timer or keep-alive.
     pub(crate) fn wake_ms(&self) -> Option<u64> {
-        let alive = self.lines.values().map(|link| link.said_ms + KEEP_ALIVE_MS);
+        let alive = self.connections.values().map(|link| link.last_sent_ms + KEEP_ALIVE_MS);
         self.wake_ms.into_iter().chain(alive).min()
     }
 
     /// Notifies the engine that all writes so far are durable. The worker flushes them before
     /// making another call.
-    pub(crate) fn durable(&mut self, store: &Store) {
-        let number = self.given;
+    pub(crate) fn confirm_durable(&mut self, store: &Store) {
+        let number = self.last_batch;
         // This input produces no outputs.
         let _none = self.engine.handle(0, [0; 32], Input::Persisted { number }, store);
     }
@@ -177,7 +185,7 @@ impl Member {
         &mut self,
         at: &mut CallContext,
         line: &str,
-        log: &mut Log<'_>,
+        log: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) {
         self.disconnect(at, line, log, reply);
@@ -186,45 +194,50 @@ impl Member {
             return reply.close.push(line.to_owned());
         }
         let tag = &self.network.id().to_string()[..16];
-        let (end, first) = End::initiate(tag.as_bytes(), at.draw());
-        self.links += 1;
-        let (id, said_ms, parcel) = (LinkId(self.links), at.now_ms, ParcelReceiver::default());
-        self.lines
-            .insert(line.to_owned(), Link { id, end, said_ms, near, is_proved: false, parcel });
-        reply.sends(line, &first);
+        let (end, first) = End::initiate(tag.as_bytes(), at.random_bytes());
+        self.last_link_id += 1;
+        let (id, said_ms, parcel) =
+            (LinkId(self.last_link_id), at.now_ms, ParcelReceiver::default());
+        self.connections.insert(
+            line.to_owned(),
+            Link { id, end, last_sent_ms: said_ms, expected_box: near, is_proved: false, parcel },
+        );
+        reply.push_frame(line, &first);
     }
 
     pub(crate) fn disconnect(
         &mut self,
         at: &mut CallContext,
         line: &str,
-        log: &mut Log<'_>,
+        log: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) {
-        if let Some(link) = self.lines.remove(line) {
+        if let Some(link) = self.connections.remove(line) {
             self.handle(at, Input::LinkDown { link: link.id }, log, reply);
         }
     }
 
-    pub(crate) fn frame(
+    pub(crate) fn handle_frame(
         &mut self,
         at: &mut CallContext,
         line: &str,
         frame: &[u8],
-        log: &mut Log<'_>,
+        log: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) {
-        let Some(link) = self.lines.get_mut(line) else { return };
+        let Some(link) = self.connections.get_mut(line) else { return };
         let (id, taken) = (link.id, link.end.take(frame));
         if let Some(answer) = taken.reply {
-            reply.sends(line, &answer);
+            reply.push_frame(line, &answer);
         }
         match taken.event {
             Some(Event::Up(hash)) => {
-                let kind = if link.near.is_some() { LinkKind::Post } else { LinkKind::Mesh };
+                let kind =
+                    if link.expected_box.is_some() { LinkKind::Post } else { LinkKind::Mesh };
                 if kind == LinkKind::Mesh {
                     let role = Control::Role { link: id, role: LinkRole::Uplink };
-                    let outputs = self.engine.control(at.now_ms, at.draw(), role, log.store);
+                    let outputs =
+                        self.engine.control(at.now_ms, at.random_bytes(), role, log.store);
                     self.perform(at, outputs, log, reply);
                 }
                 let up = Input::LinkUp { link: id, handshake_hash: hash.0, initiator: true, kind };
@@ -234,7 +247,7 @@ impl Member {
                 if let Some(parcel) = link.parcel.take(&bytes) {
                     let items = parcel.items.iter().map(Vec::as_slice);
                     let packed = container::encode(items).ok().filter(|_| !parcel.items.is_empty());
-                    reply.gives(parcel.payments, &packed.unwrap_or_default());
+                    reply.set_parcel(parcel.payments, &packed.unwrap_or_default());
                 }
             }
             Some(Event::Message(bytes)) => {
@@ -257,20 +270,22 @@ impl Member {
         answers: &[u8],
         reply: &mut Reply,
     ) {
-        let Some(link) = self.lines.get_mut(line).filter(|link| link.is_proved) else { return };
+        let Some(link) = self.connections.get_mut(line).filter(|link| link.is_proved) else {
+            return;
+        };
         let answers = container::decode(answers).map(|contents| contents.items);
         for message in parcel::leave(answers.unwrap_or_default()) {
-            link.say(at, line, &message, reply);
+            link.send_message(at, line, &message, reply);
         }
     }
 
     /// Checks the key that a hub authenticated with, and closes the connection on a mismatch. An
     /// impostor must not learn whom this phone pays.
-    fn proved(&mut self, id: LinkId, author: &AuthorId, reply: &mut Reply) {
-        let Some((line, link)) = self.lines.iter_mut().find(|(_, link)| link.id == id) else {
+    fn verify_box_key(&mut self, id: LinkId, author: &AuthorId, reply: &mut Reply) {
+        let Some((line, link)) = self.connections.iter_mut().find(|(_, link)| link.id == id) else {
             return;
         };
-        let Some(near) = &link.near else { return };
+        let Some(near) = &link.expected_box else { return };
         link.is_proved = near.has_key(author);
         if link.is_proved {
             self.replaced.remove(line);
@@ -281,31 +296,36 @@ impl Member {
     }
 
     /// Passes the contents of scanned QR codes to the engine over a temporary link.
-    pub(crate) fn hear(
+    pub(crate) fn handle_scanned(
         &mut self,
         at: &mut CallContext,
-        hearing: ScannedCode,
-        log: &mut Log<'_>,
+        scanned: ScannedCode,
+        log: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) {
-        let command = Command::Publish(ask::Publish { items: hearing.items });
+        let command = Command::Publish(ask::Publish { items: scanned.items });
         self.handle(at, Input::Command { id: 0, command }, log, reply);
-        self.links += 1;
-        let (link, kind) = (LinkId(self.links), LinkKind::Payment);
-        let up = Input::LinkUp { link, handshake_hash: at.draw(), initiator: false, kind };
-        let said = hearing.messages.into_iter().map(|bytes| Input::Message { link, bytes });
+        self.last_link_id += 1;
+        let (link, kind) = (LinkId(self.last_link_id), LinkKind::Payment);
+        let up = Input::LinkUp { link, handshake_hash: at.random_bytes(), initiator: false, kind };
+        let said = scanned.messages.into_iter().map(|bytes| Input::Message { link, bytes });
         for input in [up].into_iter().chain(said).chain([Input::LinkDown { link }]) {
             self.handle(at, input, log, reply);
         }
     }
 
-    pub(crate) fn tick(&mut self, at: &mut CallContext, store: &mut Log<'_>, reply: &mut Reply) {
-        for (line, link) in &mut self.lines {
-            if link.said_ms + KEEP_ALIVE_MS <= at.now_ms
+    pub(crate) fn tick(
+        &mut self,
+        at: &mut CallContext,
+        store: &mut StoreWriter<'_>,
+        reply: &mut Reply,
+    ) {
+        for (line, link) in &mut self.connections {
+            if link.last_sent_ms + KEEP_ALIVE_MS <= at.now_ms
                 && let Some(frame) = link.end.keep_alive()
             {
-                link.said_ms = at.now_ms;
-                reply.sends(line, &frame);
+                link.last_sent_ms = at.now_ms;
+                reply.push_frame(line, &frame);
             }
         }
         self.wake_ms = None;
@@ -313,11 +333,11 @@ impl Member {
     }
 
     /// Executes an order's engine commands and returns its result.
-    pub(crate) fn carry_out<T>(
+    pub(crate) fn execute_order<T>(
         &mut self,
         at: &mut CallContext,
         order: Order<T>,
-        store: &mut Log<'_>,
+        store: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) -> Result<T, Refusal> {
         let (commands, tell) = order.split();
@@ -334,10 +354,10 @@ impl Member {
         &mut self,
         at: &mut CallContext,
         input: Input,
-        log: &mut Log<'_>,
+        log: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) -> Option<Answer> {
-        let outputs = self.engine.handle(at.now_ms, at.draw(), input, log.store);
+        let outputs = self.engine.handle(at.now_ms, at.random_bytes(), input, log.store);
         self.perform(at, outputs, log, reply)
     }
 
@@ -345,14 +365,14 @@ impl Member {
         &mut self,
         at: &mut CallContext,
         outputs: Outputs,
-        log: &mut Log<'_>,
+        log: &mut StoreWriter<'_>,
         reply: &mut Reply,
     ) -> Option<Answer> {
-        let mut said = None;
+        let mut last_answer = None;
         for output in outputs {
             match output {
                 Output::Persist { number, writes } => {
-                    self.given = number;
+                    self.last_batch = number;
                     log.write(writes);
                 }
                 Output::Send { link, payload, .. } => {
@@ -362,37 +382,39 @@ impl Member {
                             log.store.item(&key).map(|item| [&[TAG_ITEM], &item[..]].concat())
                         }
                     };
-                    let held = self.lines.iter_mut().find(|(_, held)| held.id == link);
+                    let held = self.connections.iter_mut().find(|(_, held)| held.id == link);
                     if let (Some((line, held)), Some(message)) = (held, message) {
-                        held.say(at, line, &message, reply);
+                        held.send_message(at, line, &message, reply);
                     }
                 }
                 Output::CloseLink { link, .. } => {
-                    for (line, mut held) in self.lines.extract_if(.., |_, held| held.id == link) {
-                        held.end.goodbye().iter().for_each(|frame| reply.sends(&line, frame));
+                    for (line, mut held) in
+                        self.connections.extract_if(.., |_, held| held.id == link)
+                    {
+                        held.end.goodbye().iter().for_each(|frame| reply.push_frame(&line, frame));
                         reply.close.push(line);
                     }
                 }
                 Output::Event { event: Told::LinkProved { link, author }, .. } => {
-                    self.proved(link, &author, reply);
+                    self.verify_box_key(link, &author, reply);
                 }
-                Output::Answer { answer, .. } => said = Some(answer),
+                Output::Answer { answer, .. } => last_answer = Some(answer),
                 Output::WakeAt { ms } => self.wake_ms = Some(ms),
                 // Unused in a browser: the page polls for changes, and there is no gossip.
                 Output::Event { .. } | Output::Publish { .. } | Output::GossipVerdict { .. } => {}
             }
         }
-        said
+        last_answer
     }
 }
 
 /// The in-memory store, with the writes that have not yet been appended to the log.
-pub(crate) struct Log<'a> {
+pub(crate) struct StoreWriter<'a> {
     pub(crate) store: &'a mut Store,
     pub(crate) fresh: &'a mut Vec<Write>,
 }
 
-impl Log<'_> {
+impl StoreWriter<'_> {
     fn write(&mut self, writes: Vec<Write>) {
         for write in writes {
             self.fresh.push(write.clone());

@@ -3,8 +3,8 @@
 
 use crate::call::{Call, CallKind, Reply, Write as Piece};
 use crate::log::{self, Contents, LogError};
-use crate::member::{CallContext, Identity, Log, Member};
-use crate::routes::{Device, said};
+use crate::member::{CallContext, DeviceState, Identity, StoreWriter};
+use crate::routes::{Device, json_response};
 use crate::shelf::Store;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::HEXLOWER_PERMISSIVE;
@@ -20,7 +20,7 @@ use serde_json::Value;
 const LOG_BYTES_MIN: usize = 256 * 1024;
 /// Upper bound on the first file's first record, in bytes. A longer file with no readable record is
 /// damaged, not merely unfinished.
-const BEGINNING_BYTES_MAX: usize = 64 * 1024;
+const FIRST_RECORD_BYTES_MAX: usize = 64 * 1024;
 
 /// One state change in the log. A record holds a list of these: a full snapshot or new changes.
 #[derive(BorshSerialize, BorshDeserialize)]
@@ -36,7 +36,7 @@ enum Entry {
 pub struct Phone {
     store: Store,
     identity: Option<Identity>,
-    member: Option<Member>,
+    member: Option<DeviceState>,
     clock_ahead_ms: i64,
     codes: codes::Reader,
     /// Index of the log file being appended to.
@@ -47,8 +47,8 @@ pub struct Phone {
     /// Length of the current file, in bytes.
     end: usize,
     /// Size of the current file's initial snapshot, in bytes.
-    begun: usize,
-    fresh: Vec<Entry>,
+    snapshot_bytes: usize,
+    pending: Vec<Entry>,
 }
 
 impl Phone {
@@ -57,25 +57,25 @@ impl Phone {
         let mut entropy = [0; 32];
         let decoded = HEXLOWER_PERMISSIVE.decode(call.entropy.as_bytes());
         let Some(given) = decoded.ok().filter(|given| given.len() == entropy.len()) else {
-            return Reply::broken("a call requires 32 bytes of entropy");
+            return Reply::protocol_error("a call requires 32 bytes of entropy");
         };
         entropy.copy_from_slice(&given);
         let mut at = CallContext { now_ms: self.bank_clock(call.now_ms), entropy };
         let mut reply = Reply::default();
         if let Some(member) = &mut self.member {
-            member.durable(&self.store);
+            member.confirm_durable(&self.store);
         }
         let answer = match call.what {
             CallKind::Open { first } => match self.open(bytes.split_at(first.min(bytes.len()))) {
                 Ok(()) => self.start(&mut at, &mut reply).map(|()| Value::Null),
-                Err(error) => return Reply::unusable(error),
+                Err(error) => return Reply::log_error(error),
             },
-            CallKind::Ask { path, body } => self.ask(&mut at, &path, body, &mut reply),
+            CallKind::Ask { path, body } => self.handle_request(&mut at, &path, body, &mut reply),
             CallKind::Join { bank, origin, invitation } => {
-                self.join(&mut at, &bank, origin, invitation).and_then(|join| said(&join))
+                self.join(&mut at, &bank, origin, invitation).and_then(|join| json_response(&join))
             }
             CallKind::Question { about } => {
-                self.signer(at.now_ms / 1000).and_then(|sign| said(&sign(about)))
+                self.signer(at.now_ms / 1000).and_then(|sign| json_response(&sign(about)))
             }
             CallKind::Joined { confirmed } => {
                 self.joined(confirmed);
@@ -86,24 +86,24 @@ impl Phone {
                 Ok(Value::Null)
             }
             CallKind::Connected(line) => {
-                self.with(|member, log| member.connect(&mut at, &line, log, &mut reply))
+                self.with_device(|member, log| member.connect(&mut at, &line, log, &mut reply))
             }
-            CallKind::Frame(line) => {
-                self.with(|member, log| member.frame(&mut at, &line, bytes, log, &mut reply))
-            }
+            CallKind::Frame(line) => self.with_device(|member, log| {
+                member.handle_frame(&mut at, &line, bytes, log, &mut reply)
+            }),
             CallKind::Disconnected(line) => {
-                self.with(|member, log| member.disconnect(&mut at, &line, log, &mut reply))
+                self.with_device(|member, log| member.disconnect(&mut at, &line, log, &mut reply))
             }
             CallKind::Carry(line) => {
-                self.with(|member, _| member.carry(&at, &line, bytes, &mut reply))
+                self.with_device(|member, _| member.carry(&at, &line, bytes, &mut reply))
             }
-            CallKind::Tick => self.with(|member, log| member.tick(&mut at, log, &mut reply)),
+            CallKind::Tick => self.with_device(|member, log| member.tick(&mut at, log, &mut reply)),
         };
         match answer {
             Ok(answer) => reply.answer = Some(answer),
-            Err(refusal) => reply.refuses(refusal),
+            Err(refusal) => reply.set_error(refusal),
         }
-        let wake = self.member.as_ref().and_then(Member::wake_ms);
+        let wake = self.member.as_ref().and_then(DeviceState::wake_ms);
         let own_clock = |ms: u64| ms.saturating_add_signed(self.clock_ahead_ms);
         reply.wake_ms = wake.map(own_clock);
         self.write(&mut reply);
@@ -115,12 +115,15 @@ impl Phone {
     }
 
     /// Runs `act` on the device state, if keys exist, and queues its writes for the log.
-    fn with(&mut self, act: impl FnOnce(&mut Member, &mut Log<'_>)) -> Result<Value, Refusal> {
+    fn with_device(
+        &mut self,
+        act: impl FnOnce(&mut DeviceState, &mut StoreWriter<'_>),
+    ) -> Result<Value, Refusal> {
         let mut fresh = Vec::new();
         if let Some(member) = &mut self.member {
-            act(member, &mut Log { store: &mut self.store, fresh: &mut fresh });
+            act(member, &mut StoreWriter { store: &mut self.store, fresh: &mut fresh });
         }
-        self.fresh.extend(fresh.into_iter().map(Entry::Write));
+        self.pending.extend(fresh.into_iter().map(Entry::Write));
         Ok(Value::Null)
     }
 
@@ -128,7 +131,7 @@ impl Phone {
     fn open(&mut self, files: (&[u8], &[u8])) -> Result<(), LogError> {
         *self = Self::default();
         let held = [log::read(files.0)?, log::read(files.1)?];
-        if held == [None, None] && files.0.len().max(files.1.len()) > BEGINNING_BYTES_MAX {
+        if held == [None, None] && files.0.len().max(files.1.len()) > FIRST_RECORD_BYTES_MAX {
             return Err(LogError::Damaged { at: 0 });
         }
         let newest = held.into_iter().enumerate().filter_map(|(file, held)| Some((file, held?)));
@@ -138,7 +141,7 @@ impl Phone {
         let Contents { generation, records, end } = contents;
         (self.file, self.generation, self.end) = (file, generation, end);
         self.number = u32::try_from(records.len()).unwrap_or(u32::MAX);
-        self.begun = records.first().map_or(0, Vec::len);
+        self.snapshot_bytes = records.first().map_or(0, Vec::len);
         for record in records {
             let entries: Vec<Entry> =
                 borsh::from_slice(&record).map_err(|_| LogError::Damaged { at: end })?;
@@ -158,12 +161,12 @@ impl Phone {
     /// Starts the engine, if the log contains an identity.
     fn start(&mut self, at: &mut CallContext, reply: &mut Reply) -> Result<(), Refusal> {
         let Some(identity) = &self.identity else { return Ok(()) };
-        let member = Member::open(identity, &self.store);
+        let member = DeviceState::open(identity, &self.store);
         self.member = Some(member.map_err(|error| Refusal::conflict(format!("{error}")))?);
-        self.with(|member, log| member.tick(at, log, reply)).map(drop)
+        self.with_device(|member, log| member.tick(at, log, reply)).map(drop)
     }
 
-    fn ask(
+    fn handle_request(
         &mut self,
         at: &mut CallContext,
         path: &str,
@@ -171,16 +174,16 @@ impl Phone {
         reply: &mut Reply,
     ) -> Result<Value, Refusal> {
         if path == "/v1/phone" {
-            return said(&self.shown());
+            return json_response(&self.status());
         }
         if path == "/v1/box" {
             let text = body.as_ref().and_then(|body| body["text"].as_str());
-            return said(&text.and_then(BoxName::find).map(|name| name.to_string()));
+            return json_response(&text.and_then(BoxName::find).map(|name| name.to_string()));
         }
         if path == "/v1/bank/request" {
             let (call, sign) = (body.unwrap_or_default(), self.signer(at.now_ms / 1000)?);
             let route = call["path"].as_str().unwrap_or_default();
-            return said(&online::request(route, &call["body"], sign)?);
+            return json_response(&online::request(route, &call["body"], sign)?);
         }
         let member = self.member.as_mut().ok_or_else(Refusal::not_joined)?;
         if let Some((what, identity)) =
@@ -195,22 +198,22 @@ impl Phone {
             );
         }
         let mut fresh = Vec::new();
-        let log = Log { store: &mut self.store, fresh: &mut fresh };
+        let log = StoreWriter { store: &mut self.store, fresh: &mut fresh };
         let origin = self.identity.as_ref().map_or("", |it| &it.enrolment.origin);
         let device = Device { member, log, codes: &mut self.codes, origin, at, reply };
-        let answer = device.answer(path, body);
-        self.fresh.extend(fresh.into_iter().map(Entry::Write));
+        let answer = device.dispatch(path, body);
+        self.pending.extend(fresh.into_iter().map(Entry::Write));
         answer
     }
 
-    fn shown(&self) -> Shown {
+    fn status(&self) -> Shown {
         let (identity, member) = (self.identity.as_ref(), self.member.as_ref());
         let joined = identity.zip(member);
         let status = joined.map(|(it, member)| it.enrolment.status(member.engine(), &it.keys()));
         Shown {
             has_keys: identity.is_some(),
             clock_ahead_s: self.clock_ahead_ms / 1000,
-            online: member.is_some_and(Member::is_online),
+            online: member.is_some_and(DeviceState::is_online),
             boxes: member.iter().flat_map(|it| it.boxes()).map(ToString::to_string).collect(),
             replaced: member.iter().flat_map(|it| it.replaced.iter().cloned()).collect(),
             ..status.unwrap_or_default()
@@ -232,15 +235,15 @@ impl Phone {
             None => Identity {
                 bank: bank.bank,
                 genesis: enrolment::network_of(bank)?.encode(),
-                signing: at.draw(),
-                sealing: at.draw(),
+                signing: at.random_bytes(),
+                sealing: at.random_bytes(),
                 enrolment: Enrolment::new(origin),
             },
         };
         identity.enrolment.invitation = invitation.or(identity.enrolment.invitation);
         let is_new = self.identity.is_none();
         self.identity = Some(identity.clone());
-        self.fresh.push(Entry::Identity(identity.clone()));
+        self.pending.push(Entry::Identity(identity.clone()));
         if is_new {
             self.start(at, &mut Reply::default())?;
         }
@@ -260,46 +263,46 @@ impl Phone {
     fn joined(&mut self, confirmed: bool) {
         let Some(identity) = &mut self.identity else { return };
         if identity.enrolment.record_joined(confirmed) {
-            self.fresh.push(Entry::Identity(identity.clone()));
+            self.pending.push(Entry::Identity(identity.clone()));
         }
     }
 
     fn set_clock(&mut self, now_ms: u64, bank_ms: u64) {
         if let Some(ahead) = enrolment::new_clock_offset(self.clock_ahead_ms, now_ms, bank_ms) {
             self.clock_ahead_ms = ahead;
-            self.fresh.push(Entry::Clock(ahead));
+            self.pending.push(Entry::Clock(ahead));
         }
     }
 
     /// Encodes the whole current state as one log record.
-    fn all(&self) -> Vec<u8> {
+    fn encode_snapshot(&self) -> Vec<u8> {
         let identity = self.identity.clone().map(Entry::Identity);
         let entries = identity.into_iter().chain([Entry::Clock(self.clock_ahead_ms)]);
-        encode(entries.chain(self.store.all().into_iter().map(Entry::Write)).collect())
+        encode(entries.chain(self.store.snapshot().into_iter().map(Entry::Write)).collect())
     }
 
     /// Appends pending changes to the log, or compacts it by writing a snapshot to the other file.
     fn write(&mut self, reply: &mut Reply) {
-        let fresh = std::mem::take(&mut self.fresh);
+        let fresh = std::mem::take(&mut self.pending);
         if fresh.is_empty() {
             return;
         }
         let is_first = self.number == 0;
-        if !is_first && (self.end < LOG_BYTES_MIN || self.end < 3 * self.begun) {
+        if !is_first && (self.end < LOG_BYTES_MIN || self.end < 3 * self.snapshot_bytes) {
             let bytes = log::record(self.generation, self.number, &encode(fresh));
             let (file, at) = (self.file, self.end);
             self.number += 1;
             self.end += bytes.len();
             let piece = Piece { file, at, bytes: bytes.len(), empties_other: false };
-            return reply.writes(piece, bytes);
+            return reply.set_write(piece, bytes);
         }
-        let all = self.all();
+        let all = self.encode_snapshot();
         self.generation += 1;
         self.file = if is_first { 0 } else { 1 - self.file };
         let bytes = log::begin(self.generation, &all);
-        (self.number, self.end, self.begun) = (1, bytes.len(), bytes.len());
+        (self.number, self.end, self.snapshot_bytes) = (1, bytes.len(), bytes.len());
         let piece = Piece { file: self.file, at: 0, bytes: bytes.len(), empties_other: true };
-        reply.writes(piece, bytes);
+        reply.set_write(piece, bytes);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Wallet API dispatch in the browser, using the route table shared with the daemon.
 
 use crate::call::Reply;
-use crate::member::{CallContext, Log, Member};
+use crate::member::{CallContext, DeviceState, StoreWriter};
 use hundi_api::Typed;
 use hundi_api::codes::Code;
 use hundi_api::wallet::Request;
@@ -15,8 +15,8 @@ use serde_json::Value;
 
 /// The device state and call context needed to handle one wallet API request.
 pub(crate) struct Device<'a> {
-    pub(crate) member: &'a mut Member,
-    pub(crate) log: Log<'a>,
+    pub(crate) member: &'a mut DeviceState,
+    pub(crate) log: StoreWriter<'a>,
     pub(crate) codes: &'a mut codes::Reader,
     /// Origin of the bank's wallet page.
     pub(crate) origin: &'a str,
@@ -33,37 +33,37 @@ struct RouteDispatch<'a> {
 }
 
 impl<'a> Device<'a> {
-    pub(crate) fn answer(self, path: &'a str, body: Option<Value>) -> Result<Value, Refusal> {
+    pub(crate) fn dispatch(self, path: &'a str, body: Option<Value>) -> Result<Value, Refusal> {
         let asked = routes::all(RouteDispatch { device: self, path, body, answer: None });
         asked.answer.unwrap_or_else(|| Err(Refusal::missing(format!("this phone has no {path}"))))
     }
 
-    fn seen<'b>(&'b self, at: &'b str) -> DeviceView<'b> {
+    fn view<'b>(&'b self, at: &'b str) -> DeviceView<'b> {
         DeviceView { engine: self.member.engine(), shelf: self.log.store, now: self.at.now(), at }
     }
 
-    fn carry_out<A>(&mut self, order: Order<A>) -> Result<A, Refusal> {
-        self.member.carry_out(self.at, order, &mut self.log, self.reply)
+    fn execute_order<A>(&mut self, order: Order<A>) -> Result<A, Refusal> {
+        self.member.execute_order(self.at, order, &mut self.log, self.reply)
     }
 
-    fn own(&mut self, which: DriverRoute, body: Value) -> Result<Value, Refusal> {
+    fn handle_driver_route(&mut self, which: DriverRoute, body: Value) -> Result<Value, Refusal> {
         let (engine, store) = (self.member.engine(), &*self.log.store);
         match which {
-            DriverRoute::History => said(&wallet::history(engine, store)),
+            DriverRoute::History => json_response(&wallet::history(engine, store)),
             DriverRoute::Request => {
                 let hints = self.member.boxes().take(1).map(BoxName::hint).collect();
-                let request = self.carry_out(wallet::request(read(body)?, hints)?)?;
+                let request = self.execute_order(wallet::request(parse_body(body)?, hints)?)?;
                 let uri = wallet::link(self.member.engine(), self.log.store, &request, self.origin);
-                said(&Request { uri, ..wallet::shown(&request, false) })
+                json_response(&Request { uri, ..wallet::shown(&request, false) })
             }
             DriverRoute::Pay => {
-                let (_, order) = wallet::pay(engine, store, read(body)?, self.at.now())?;
-                said(&self.carry_out(order)?)
+                let (_, order) = wallet::pay(engine, store, parse_body(body)?, self.at.now())?;
+                json_response(&self.execute_order(order)?)
             }
             DriverRoute::Code => {
-                let hearing = self.codes.take(&read::<Code>(body)?.text, engine, store)?;
-                self.member.hear(self.at, hearing.clone(), &mut self.log, self.reply);
-                said(&hearing.tell(self.member.engine(), self.log.store))
+                let hearing = self.codes.take(&parse_body::<Code>(body)?.text, engine, store)?;
+                self.member.handle_scanned(self.at, hearing.clone(), &mut self.log, self.reply);
+                json_response(&hearing.tell(self.member.engine(), self.log.store))
             }
         }
     }
@@ -87,15 +87,17 @@ impl<'a> RouteDispatch<'a> {
 
 impl Driver for RouteDispatch<'_> {
     fn read<A: Typed>(self, path: &str, _: &str, look: QueryHandler<(), A>) -> Self {
-        self.route(false, path, |device, at, _| said(&look(&device.seen(at), ())?))
+        self.route(false, path, |device, at, _| json_response(&look(&device.view(at), ())?))
     }
 
     fn find<B: Typed, A: Typed>(self, path: &str, _: &str, look: QueryHandler<B, A>) -> Self {
-        self.route(true, path, |device, at, body| said(&look(&device.seen(at), read(body)?)?))
+        self.route(true, path, |device, at, body| {
+            json_response(&look(&device.view(at), parse_body(body)?)?)
+        })
     }
 
     fn act<A: Typed>(self, path: &str, _: &str, order: fn() -> Order<A>) -> Self {
-        self.route(true, path, |device, _, _| said(&device.carry_out(order())?))
+        self.route(true, path, |device, _, _| json_response(&device.execute_order(order())?))
     }
 
     fn change<B: Typed, A: Typed>(
@@ -105,20 +107,22 @@ impl Driver for RouteDispatch<'_> {
         order: QueryHandler<B, Order<A>>,
     ) -> Self {
         self.route(true, path, |device, at, body| {
-            let order = order(&device.seen(at), read(body)?)?;
-            said(&device.carry_out(order)?)
+            let order = order(&device.view(at), parse_body(body)?)?;
+            json_response(&device.execute_order(order)?)
         })
     }
 
     fn own(self, path: &str, _: &str, which: DriverRoute) -> Self {
-        self.route(which != DriverRoute::History, path, |device, _, body| device.own(which, body))
+        self.route(which != DriverRoute::History, path, |device, _, body| {
+            device.handle_driver_route(which, body)
+        })
     }
 }
 
-pub(crate) fn said(answer: &impl Serialize) -> Result<Value, Refusal> {
+pub(crate) fn json_response(answer: &impl Serialize) -> Result<Value, Refusal> {
     serde_json::to_value(answer).map_err(Refusal::conflict)
 }
 
-fn read<T: DeserializeOwned>(body: Value) -> Result<T, Refusal> {
+fn parse_body<T: DeserializeOwned>(body: Value) -> Result<T, Refusal> {
     serde_json::from_value(body).map_err(Refusal::input)
 }

@@ -16,21 +16,21 @@ pub(crate) struct Store {
 impl Store {
     pub(crate) fn apply(&mut self, write: Write) {
         match write {
-            Write::Item { key, bytes } => drop(self.place(&key).insert(key, bytes)),
-            Write::DeleteItem { key } => drop(self.place(&key).remove(&key)),
+            Write::Item { key, bytes } => drop(self.subject_items_mut(&key).insert(key, bytes)),
+            Write::DeleteItem { key } => drop(self.subject_items_mut(&key).remove(&key)),
             Write::State { key, bytes } => drop(self.state.insert(key, bytes)),
             Write::DeleteState { key } => drop(self.state.remove(&key)),
         }
     }
 
-    fn place(&mut self, key: &Key) -> &mut BTreeMap<Key, Vec<u8>> {
+    fn subject_items_mut(&mut self, key: &Key) -> &mut BTreeMap<Key, Vec<u8>> {
         match key.subject() {
             Subject::Author(author) => self.authors.entry(author).or_default(),
             Subject::Bank(_) => &mut self.banks,
         }
     }
 
-    pub(crate) fn about_banks(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn bank_items(&self) -> Vec<Vec<u8>> {
         self.banks.values().cloned().collect()
     }
 
@@ -47,7 +47,7 @@ impl Store {
     }
 
     /// Returns the writes that would recreate this store.
-    pub(crate) fn all(&self) -> Vec<Write> {
+    pub(crate) fn snapshot(&self) -> Vec<Write> {
         let items =
             self.items().map(|(key, bytes)| Write::Item { key: *key, bytes: bytes.clone() });
         let state = self.state().map(|(key, bytes)| (key.clone(), bytes.clone()));

@@ -92,7 +92,7 @@ pub struct Parcel {
 impl Parcel {
     /// Creates a parcel and signs it with the sender's `key`.
     pub fn new(label: Label, sealed: Vec<u8>, key: &SecretKey) -> Self {
-        let signature = key.sign(&signed(&label, &sealed));
+        let signature = key.sign(&signing_hash(&label, &sealed));
         Self { label, sealed, signature }
     }
 
@@ -101,11 +101,11 @@ impl Parcel {
         let Self { label, sealed, signature } = self;
         sealed.len() <= PARCEL_BYTES_MAX
             && label.seen.len() <= PEOPLE_MAX
-            && sign::verify(&label.sender.key, &signed(label, sealed), signature).is_ok()
+            && sign::verify(&label.sender.key, &signing_hash(label, sealed), signature).is_ok()
     }
 }
 
-fn signed(label: &Label, sealed: &[u8]) -> Hash {
+fn signing_hash(label: &Label, sealed: &[u8]) -> Hash {
     let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 parcel of a group");
     Hash(*hasher.update(&codec::encode(label)).update(sealed).finalize().as_bytes())
 }

@@ -59,7 +59,7 @@ impl CapCounters {
     }
 
     /// Returns the non-zero counts by name, including the replica's overflow counts.
-    pub(crate) fn with(&self, replica: &Replica) -> Vec<(&'static str, u64)> {
+    pub(crate) fn snapshot(&self, replica: &Replica) -> Vec<(&'static str, u64)> {
         let overflows = replica.overflows();
         let of_replica = [
             ("outside_authors", overflows.outside_authors),

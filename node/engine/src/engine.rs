@@ -49,7 +49,7 @@ pub struct Engine {
     relay: Relay,
     wallet: Option<Wallet>,
     links: Links,
-    post: Option<Mailbox>,
+    mailbox: Option<Mailbox>,
     retention: Retention,
     outbox: Outbox,
     /// A copy of the persisted mesh state.
@@ -64,18 +64,18 @@ pub struct Engine {
 }
 
 /// The stored state of the components other than the relay and the wallet.
-pub(crate) struct Parts {
-    post: Mailbox,
+pub(crate) struct StoredComponents {
+    mailbox: Mailbox,
     mesh_state: MeshState,
     retention: Retention,
     outbox: Outbox,
 }
 
-impl Parts {
+impl StoredComponents {
     /// Removes the components' rows from `state` and decodes them.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         Ok(Self {
-            post: Mailbox::take(state)?,
+            mailbox: Mailbox::take(state)?,
             mesh_state: MeshState::take(state)?,
             retention: Retention::take(state)?,
             outbox: Outbox::take(state)?,
@@ -88,7 +88,7 @@ impl Engine {
         config: Config,
         mut relay: Relay,
         wallet: Option<Wallet>,
-        Parts { post, mesh_state, mut retention, outbox }: Parts,
+        StoredComponents { mailbox: post, mesh_state, mut retention, outbox }: StoredComponents,
         stored: StoreOverlay,
     ) -> Self {
         retention.restore_tombstones(relay.replica_mut());
@@ -102,7 +102,7 @@ impl Engine {
             relay,
             wallet,
             links,
-            post,
+            mailbox: post,
             retention,
             outbox,
             mesh_state,
@@ -176,7 +176,7 @@ impl Engine {
         match &input {
             Input::Persisted { number } => {
                 self.durable = self.durable.max((*number).min(self.last));
-                self.stored.durable(self.durable);
+                self.stored.mark_durable(self.durable);
                 return Outputs::default();
             }
             Input::PersistFailed => {
@@ -186,7 +186,7 @@ impl Engine {
             _ => {}
         }
         if self.failed {
-            return refuse(input);
+            return reject_input(input);
         }
         self.run_step(now_ms, entropy, shelf, |engine, step| engine.dispatch(step, input))
     }
@@ -200,14 +200,14 @@ impl Engine {
     ) -> Outputs {
         let stored = core::mem::take(&mut self.stored);
         let mut step = Step::new(now_ms, entropy, self.network(), shelf, stored, self.last);
-        self.relay.begin(&mut step);
+        self.relay.flush_deletions(&mut step);
         act(self, &mut step);
         self.evict(&mut step);
         let usage = self.links.carrier.usage;
         self.mesh_state.update(&mut step, MeshState { usage, ..self.mesh_state });
         self.caps.add(step.caps.drain(..));
         self.relay.write_summaries(&mut step);
-        self.wake(&mut step);
+        self.schedule_tick(&mut step);
         let (outputs, last, stored) = step.finish();
         self.last = last;
         self.stored = stored;
@@ -221,15 +221,15 @@ impl Engine {
             Input::LinkUp { link, handshake_hash, initiator, kind } => {
                 self.link_up(step, link, handshake_hash, initiator, kind);
             }
-            Input::LinkDown { link } => self.links.down(link),
-            Input::Message { link, bytes } => self.hear(step, link, &bytes),
+            Input::LinkDown { link } => self.links.remove_link(link),
+            Input::Message { link, bytes } => self.handle_message(step, link, &bytes),
             Input::Gossip { handle, bytes } => {
-                let verdict = match self.take(step, &bytes, Source::Gossip) {
+                let verdict = match self.ingest(step, &bytes, Source::Gossip) {
                     Published::Taken if self.links.gossips() => Acceptance::Accept,
                     Published::Invalid => Acceptance::Reject,
                     _ => Acceptance::Ignore,
                 };
-                step.say(Output::GossipVerdict { after: 0, handle, verdict });
+                step.emit(Output::GossipVerdict { after: 0, handle, verdict });
             }
             Input::Tick => self.tick(step),
             Input::Command { id, command } => {
@@ -249,11 +249,11 @@ impl Engine {
     }
 
     /// Emits the time of the next tick, if one is needed.
-    fn wake(&self, step: &mut Step<'_>) {
+    fn schedule_tick(&self, step: &mut Step<'_>) {
         let judges = self.wallet.as_ref().and_then(Wallet::due_ms);
-        let owes = (self.relay.owes_summaries() || self.has_cleanup()).then_some(step.now_ms);
+        let owes = (self.relay.has_summary_backlog() || self.has_cleanup()).then_some(step.now_ms);
         if let Some(ms) = self.links.due_ms().into_iter().chain(judges).chain(owes).min() {
-            step.say(Output::WakeAt { ms });
+            step.emit(Output::WakeAt { ms });
         }
     }
 
@@ -266,28 +266,28 @@ impl Engine {
                 expires_s,
                 standing,
                 hints,
-            }) => Answer::Request(self.ask_wallet(step, |wallet, step, replica| {
+            }) => Answer::Request(self.try_with_wallet(step, |wallet, step, replica| {
                 wallet.request(step, replica, currency, amount, memo, expires_s, standing, hints)
             })),
             Command::Pay(ask::Pay { request, amount, memo, category, again }) => {
-                Answer::Pay(self.ask_wallet(step, |wallet, step, replica| {
+                Answer::Pay(self.try_with_wallet(step, |wallet, step, replica| {
                     wallet.pay(step, replica, &request, amount, memo, category, again)
                 }))
             }
             Command::Refund(ask::Refund { payment, sum, returned, memo }) => {
-                Answer::Refund(self.ask_wallet(step, |wallet, step, replica| {
+                Answer::Refund(self.try_with_wallet(step, |wallet, step, replica| {
                     wallet.refund(step, replica, payment, sum, returned, memo)
                 }))
             }
-            Command::Close(ask::Close) => Answer::Close(self.ask_wallet(step, Wallet::close)),
+            Command::Close(ask::Close) => Answer::Close(self.try_with_wallet(step, Wallet::close)),
             Command::RequestGrant(ask::RequestGrant { limit }) => {
-                Answer::RequestGrant(self.ask_wallet(step, |wallet, step, replica| {
+                Answer::RequestGrant(self.try_with_wallet(step, |wallet, step, replica| {
                     wallet.request_grant(step, replica, limit)
                 }))
             }
             Command::Publish(ask::Publish { items }) => {
                 let items = items.iter().take(PUBLISH_ITEMS_MAX);
-                Answer::Publish(items.map(|item| self.take(step, item, Source::Local)).collect())
+                Answer::Publish(items.map(|item| self.ingest(step, item, Source::Local)).collect())
             }
             Command::Withdraw(ask::Withdraw { request }) => {
                 let answered = self.with_wallet(step, |wallet, step, replica| {
@@ -295,16 +295,20 @@ impl Engine {
                 });
                 Answer::Withdraw(answered.flatten())
             }
-            Command::Recall(ask::Recall { amount }) => Answer::Recall(
-                self.ask_wallet(step, |wallet, step, replica| wallet.recall(step, replica, amount)),
-            ),
-            Command::Tell(ask::Tell { link, items }) => Answer::Tell(self.tell(step, link, items)),
+            Command::Recall(ask::Recall { amount }) => {
+                Answer::Recall(self.try_with_wallet(step, |wallet, step, replica| {
+                    wallet.recall(step, replica, amount)
+                }))
+            }
+            Command::Tell(ask::Tell { link, items }) => {
+                Answer::Tell(self.send_notification(step, link, items))
+            }
         }
     }
 }
 
 /// Handles an input after the store has failed: commands fail, and everything else is ignored.
-fn refuse(input: Input) -> Outputs {
+fn reject_input(input: Input) -> Outputs {
     let unable = WalletUnavailable::StoreFailed;
     let output = match input {
         Input::Gossip { handle, .. } => {
@@ -339,7 +343,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_task_may_own_it() {
+    fn engine_is_send_and_static() {
         fn sendable<T: Send + 'static>() {}
         sendable::<Engine>();
     }

@@ -57,13 +57,13 @@ pub(crate) enum PeerMessage {
     /// An item that the session skipped, because the peer sent too many entries that relays do not
     /// carry. If `is_early`, it may have been pushed before the session began, and will not be
     /// pushed again.
-    PassedOver { item: Vec<u8>, is_early: bool },
+    Skipped { item: Vec<u8>, is_early: bool },
     /// A payment with the records that its payee needs to validate it.
     Offer(Offer),
     /// A payee's reply that it has no final verdict yet.
     NotNow { entry: Hash, reason: DeferReason },
     /// A web wallet's request to this hub's mailbox.
-    Posted(MailboxRequest),
+    Mailbox(MailboxRequest),
     /// The peer has proved that it holds this author's key.
     Proved(AuthorId),
     /// The bank was restored from a backup at this Unix time.
@@ -96,7 +96,7 @@ pub(crate) struct Links {
     sync_interval_ms: u64,
     links: LinkTable,
     /// Logical clock for link eviction. It advances when a link opens or delivers a new item.
-    uses: u64,
+    activity_clock: u64,
     /// The bank and full-sync policy, if this node is a filtering gateway.
     gateway: Option<(BankNumber, FullSync)>,
     /// The id of this node's village.
@@ -120,7 +120,7 @@ impl Links {
             crowd_max: config.crowd.min(CROWD_MAX),
             sync_interval_ms: config.sync_interval_ms,
             links: LinkTable::default(),
-            uses: 0,
+            activity_clock: 0,
             gateway: None,
             village: boundary::UNASSIGNED,
             expected: None,
@@ -138,21 +138,21 @@ impl Links {
 
     /// Adds a link, evicting another if the table is full. Returns false if the new link is
     /// rejected instead.
-    pub(crate) fn up(
+    pub(crate) fn add_link(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
         mut link: Link,
     ) -> bool {
-        self.uses += 1;
-        link.useful = self.uses;
+        self.activity_clock += 1;
+        link.last_useful = self.activity_clock;
         link.role = self.expected.take().filter(|(it, _)| *it == id).map(|(_, role)| role);
         self.links.close(&id);
-        if self.links.front.len() >= self.links_max && !self.step_back(step, replica) {
-            let gone = self.gives_way(replica).unwrap_or(id);
-            step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
-            step.reached(Cap::Links);
+        if self.links.front.len() >= self.links_max && !self.demote_least_useful(step, replica) {
+            let gone = self.link_to_evict(replica).unwrap_or(id);
+            step.emit(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
+            step.limit_reached(Cap::Links);
             if gone == id {
                 return false;
             }
@@ -162,13 +162,13 @@ impl Links {
         true
     }
 
-    pub(crate) fn down(&mut self, id: LinkId) {
+    pub(crate) fn remove_link(&mut self, id: LinkId) {
         self.links.close(&id);
     }
 
     /// Handles a link message, and returns it if another component must process it. An invalid or
     /// unexpected message counts as a protocol violation.
-    pub(crate) fn hear(
+    pub(crate) fn handle_message(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -177,8 +177,8 @@ impl Links {
     ) -> Option<PeerMessage> {
         self.confirm_notification(step.now_ms, id, bytes);
         let link = self.links.get_mut(&id)?;
-        link.heard_ms = step.now_ms;
-        let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_page());
+        link.last_received_ms = step.now_ms;
+        let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_web_wallet());
         let (is_box, is_trusted) = (link.is_box(), link.is_trusted());
         let (is_gateway, was_proven) = (mesh && self.gateway.is_some(), link.proven.is_some());
         match bytes.first() {
@@ -186,7 +186,9 @@ impl Links {
             Some(&TAG_ITEM) if link.session.is_none() => {
                 return Some(PeerMessage::Item(bytes[1..].to_vec()));
             }
-            Some(1..=TAG_SYNC_LAST) => return self.hear_session(step, replica, id, bytes),
+            Some(1..=TAG_SYNC_LAST) => {
+                return self.handle_session_message(step, replica, id, bytes);
+            }
             _ => match Message::decode(bytes) {
                 Ok(Message::Offer(offer)) => return Some(PeerMessage::Offer(offer)),
                 Ok(Message::Reply(Reply::Receipt(item))) => {
@@ -195,7 +197,9 @@ impl Links {
                 Ok(Message::Reply(Reply::NotNow { entry, reason })) => {
                     return Some(PeerMessage::NotNow { entry, reason });
                 }
-                Ok(Message::Prove(prove)) if mesh && self.proves(step, replica, id, prove) => {
+                Ok(Message::Prove(prove))
+                    if mesh && self.accept_key_proof(step, replica, id, prove) =>
+                {
                     return (!was_proven).then_some(PeerMessage::Proved(prove.author));
                 }
                 Ok(Message::Watch(watched)) if is_gateway => {
@@ -203,7 +207,7 @@ impl Links {
                     return None;
                 }
                 Ok(Message::GatewayProof(proof))
-                    if is_gateway && self.take_gateway_proof(step, replica, id, proof) =>
+                    if is_gateway && self.accept_gateway_proof(step, replica, id, proof) =>
                 {
                     return None;
                 }
@@ -216,39 +220,41 @@ impl Links {
                     return None;
                 }
                 Ok(Message::Restored { at }) if mesh && !is_gateway => {
-                    return self.hear_restore(id, at).then_some(PeerMessage::Restored(at));
+                    return self.handle_restore(id, at).then_some(PeerMessage::Restored(at));
                 }
-                Ok(Message::Village(village)) if self.hear_village(step, replica, id, village) => {
+                Ok(Message::Village(village))
+                    if self.handle_village(step, replica, id, village) =>
+                {
                     return Some(PeerMessage::Village);
                 }
                 Ok(Message::Card { party: payee, sealed }) if is_page => {
-                    return Some(PeerMessage::Posted(MailboxRequest::Card { payee, sealed }));
+                    return Some(PeerMessage::Mailbox(MailboxRequest::Card { payee, sealed }));
                 }
                 Ok(Message::Card { party: payer, sealed }) if is_box => {
                     return Some(PeerMessage::Card { payer, sealed });
                 }
                 Ok(Message::Post { payee, offer }) if is_page => {
-                    return Some(PeerMessage::Posted(MailboxRequest::Payment { payee, offer }));
+                    return Some(PeerMessage::Mailbox(MailboxRequest::Payment { payee, offer }));
                 }
                 Ok(Message::Answered(said)) if is_page => {
-                    return Some(PeerMessage::Posted(MailboxRequest::Answered(said)));
+                    return Some(PeerMessage::Mailbox(MailboxRequest::Answered(said)));
                 }
                 Ok(Message::ParcelItem(item)) if is_page => {
                     return Some(PeerMessage::Item(item.to_vec()));
                 }
                 Ok(Message::ParcelEnd { .. }) if is_page => {
-                    return Some(PeerMessage::Posted(MailboxRequest::Courier));
+                    return Some(PeerMessage::Mailbox(MailboxRequest::Courier));
                 }
                 Ok(_) | Err(_) => {}
             },
         }
-        self.misbehaved(step, id);
+        self.penalise(step, id);
         None
     }
 
     /// Verifies a peer's key proof and records its identity. Returns false if the signature is
     /// invalid.
-    fn proves(
+    fn accept_key_proof(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -258,7 +264,7 @@ impl Links {
         let Some(link) = self.links.get(&id) else { return true };
         let KeyProof { author, signature } = prove;
         let theirs = !link.initiator;
-        if !prove::holds(&self.network, &link.handshake_hash, theirs, &author, &signature) {
+        if !prove::is_valid(&self.network, &link.handshake_hash, theirs, &author, &signature) {
             return false;
         }
         // Remove the link before changing its key, because the crowd indexes links by the key that
@@ -268,9 +274,9 @@ impl Links {
         // it knows the peer's village.
         let is_neighbour = !link.is_box() && !self.filters() && !self.has_village();
         if link.proven.replace(author).is_none() && is_neighbour {
-            self.neighbours.met(step.now(), author);
+            self.neighbours.record_contact(step.now(), author);
         }
-        self.put_in_front(step, replica, id, link);
+        self.promote(step, replica, id, link);
         step.event(Event::LinkProved { link: id, author });
         true
     }
@@ -288,7 +294,7 @@ impl Links {
 
     /// Scores a link by an item that it delivered. A new item marks the link as recently useful,
     /// and an invalid one is a protocol violation.
-    pub(crate) fn judge(
+    pub(crate) fn score_item(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -296,40 +302,43 @@ impl Links {
         published: Published,
     ) {
         match published {
-            Published::Invalid => self.misbehaved(step, id),
+            Published::Invalid => self.penalise(step, id),
             Published::Taken => {
-                self.uses += 1;
+                self.activity_clock += 1;
                 if self.is_passive(replica, id) {
-                    self.links.get_mut(&id).into_iter().for_each(|link| link.useful = self.uses);
+                    self.links
+                        .get_mut(&id)
+                        .into_iter()
+                        .for_each(|link| link.last_useful = self.activity_clock);
                     return;
                 }
                 if let Some(mut link) = self.links.remove(&id) {
-                    link.useful = self.uses;
-                    self.put_in_front(step, replica, id, link);
+                    link.last_useful = self.activity_clock;
+                    self.promote(step, replica, id, link);
                 }
             }
             _ => {}
         }
     }
 
-    fn misbehaved(&mut self, step: &mut Step<'_>, id: LinkId) {
+    fn penalise(&mut self, step: &mut Step<'_>, id: LinkId) {
         let closes =
             self.links.get_mut(&id).is_some_and(|link| link.misbehaviour.count(step.now_ms));
         if closes {
             self.links.close(&id);
-            step.say(Output::CloseLink { link: id, reason: CloseReason::Misbehaviour });
+            step.emit(Output::CloseLink { link: id, reason: CloseReason::Misbehaviour });
         }
     }
 
     /// Sends a message on a link, if it is still open.
-    pub(crate) fn say(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
+    pub(crate) fn send_message(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
         if self.links.get(&id).is_some() {
             step.send(id, Payload::Message(message.encode()));
         }
     }
 
     /// Sends a message on every link that is authenticated as `peer`.
-    pub(crate) fn say_to(&self, step: &mut Step<'_>, peer: AuthorId, message: &[u8]) {
+    pub(crate) fn send_to_peer(&self, step: &mut Step<'_>, peer: AuthorId, message: &[u8]) {
         for id in self.links.proved_by(peer) {
             step.send(id, Payload::Message(message.to_vec()));
         }
@@ -337,7 +346,7 @@ impl Links {
 
     /// Sends a message on all fully served links, except payment links and links to a hub, which
     /// use mailbox messages.
-    pub(crate) fn say_to_all(&self, step: &mut Step<'_>, message: &[u8]) {
+    pub(crate) fn broadcast(&self, step: &mut Step<'_>, message: &[u8]) {
         let hears = |link: &Link| link.kind != LinkKind::Payment && !link.is_box();
         for (id, _) in self.links.front.iter().filter(|(_, link)| hears(link)) {
             step.send(*id, Payload::Message(message.to_vec()));

@@ -4,10 +4,10 @@
 //! that are no longer needed. `loader.rs` has the normal, faster start-up.
 
 use crate::config::Config;
-use crate::engine::{Engine, Parts};
+use crate::engine::{Engine, StoredComponents};
 use crate::error::LoadError;
 use crate::open::new_replica;
-use crate::relay::{Faults, Relay, author_of, is_mark, is_summary};
+use crate::relay::{Faults, Relay, author_of, is_marker_key, is_summary};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -45,9 +45,9 @@ impl Engine {
             decoded.push(item);
         }
         let (summaries, mut state): (Vec<_>, Vec<_>) =
-            state.into_iter().partition(|(key, _)| is_mark(key) || is_summary(key));
+            state.into_iter().partition(|(key, _)| is_marker_key(key) || is_summary(key));
         let faults = Faults::take(&mut state)?;
-        let parts = Parts::take(&mut state)?;
+        let parts = StoredComponents::take(&mut state)?;
         let mut wallet = Wallet::load(id, keys, state)?;
         let author = wallet.as_ref().map(Wallet::author);
         let mut replica = new_replica(&config, network, author);
@@ -89,7 +89,7 @@ impl Engine {
         let holds = |key: &Vec<u8>| author_of(key).is_some_and(|author| replica.knows(&author));
         let stale = summaries.into_iter().map(|(key, _)| key).filter(|key| !holds(key)).collect();
         let mut relay = Relay::new(replica, faults, false, config.intake);
-        relay.let_go(superfluous, stale);
+        relay.schedule_deletion(superfluous, stale);
         Ok(Engine::assemble(config, relay, wallet, parts, stored))
     }
 }

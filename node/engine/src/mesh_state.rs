@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn first_version_still_loads() {
+    fn first_format_version_loads() {
         let stored = codec::encode(&(Some(7_u32), Usage::default()));
         let state = MeshState::take(&mut alloc::vec![(KEY.to_vec(), stored)]).unwrap();
         assert_eq!(state, MeshState { alerts_as_of: Some(7), ..MeshState::default() });

@@ -167,7 +167,7 @@ mod tests {
     use hundi_ledger::id::PublicKey;
 
     #[test]
-    fn gateway_card_and_village_messages_decode_only_at_their_exact_length() {
+    fn truncated_or_padded_messages_are_rejected() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };
         let watched = alloc::vec![Watched { author, held: Some(Serial(3)) }; 2];
         let proof =
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn oversized_request_for_grants_is_refused() {
+    fn oversized_grant_subscription_is_rejected() {
         const TOO_MANY: usize = WATCHED_PER_MESSAGE_MAX + 1;
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };
         let watched = alloc::vec![Watched { author, held: None }; TOO_MANY];

@@ -6,9 +6,9 @@
 //! summaries, and a marker records when they are complete.
 
 use crate::config::Config;
-use crate::engine::{Engine, Parts};
+use crate::engine::{Engine, StoredComponents};
 use crate::error::LoadError;
-use crate::relay::{Faults, Relay, author_of, is_mark, is_summary, marks};
+use crate::relay::{Faults, Relay, author_of, is_marker_key, is_summary, marker_matches};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ use hundi_ledger::sort::OrderBy;
 pub struct EngineLoader {
     replica: Replica,
     state: Vec<(Vec<u8>, Vec<u8>)>,
-    marked: bool,
+    has_marker: bool,
     sound: bool,
 }
 
@@ -61,13 +61,13 @@ impl EngineLoader {
             // The store mirrors the replica, so each item must apply without displacing another.
             sound &= applied.is_some_and(|applied| applied.changes.len() == 1);
         }
-        Self { replica, state: Vec::new(), marked: false, sound }
+        Self { replica, state: Vec::new(), has_marker: false, sound }
     }
 
     /// Adds one row that was written by [`crate::Write::State`]. Rows may come in any order.
     pub fn state(&mut self, key: &[u8], bytes: &[u8]) {
-        if is_mark(key) {
-            self.marked = marks(&self.replica, bytes);
+        if is_marker_key(key) {
+            self.has_marker = marker_matches(&self.replica, bytes);
         } else if is_summary(key) {
             let restored = author_of(key).map(|author| self.replica.restore(author, bytes).is_ok());
             self.sound &= restored == Some(true);
@@ -79,7 +79,7 @@ impl EngineLoader {
     /// Returns whether the summaries are complete, valid and match the configuration. If not, use
     /// [`Engine::load`] instead.
     pub fn is_complete(&self) -> bool {
-        self.marked && self.sound
+        self.has_marker && self.sound
     }
 
     /// Builds the engine. Call this only if [`EngineLoader::is_complete`] is true.
@@ -95,7 +95,7 @@ impl EngineLoader {
         shelf: &dyn Shelf,
     ) -> Result<Engine, LoadError> {
         let faults = Faults::take(&mut self.state)?;
-        let parts = Parts::take(&mut self.state)?;
+        let parts = StoredComponents::take(&mut self.state)?;
         let mut replica = self.replica;
         let mut wallet = Wallet::load(replica.network(), keys, self.state)?;
         let (mut stored, mut superfluous) = (StoreOverlay::default(), Vec::new());
@@ -105,18 +105,18 @@ impl EngineLoader {
             for author in wallet.authors().collect::<BTreeSet<AuthorId>>() {
                 replica.reread(author, shelf);
             }
-            superfluous = retake_receipts(&mut replica, wallet, shelf);
+            superfluous = reapply_receipts(&mut replica, wallet, shelf);
             wallet.restore(&replica, shelf, &mut stored);
         }
         let mut relay = Relay::new(replica, faults, true, config.intake);
-        relay.let_go(superfluous, Vec::new());
+        relay.schedule_deletion(superfluous, Vec::new());
         Ok(Engine::assemble(config, relay, wallet, parts, stored))
     }
 }
 
 /// Applies the receipts that only the wallet retained to the replica. Returns the keys of the items
 /// that they displace.
-fn retake_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -> Vec<Key> {
+fn reapply_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -> Vec<Key> {
     let receipts = wallet.own_keys().into_iter().filter(|key| matches!(key, Key::Receipt(..)));
     let lacking: Vec<Key> = receipts.filter(|key| !replica.is_cached(key)).collect();
     let mut gone = Vec::new();

@@ -66,7 +66,7 @@ impl Outbox {
             self.keys.insert(key, ());
             step.write_row(row_key(&key), Some(codec::encode(&key)));
         } else {
-            step.reached(Cap::DeferredItems);
+            step.limit_reached(Cap::DeferredItems);
             self.has_overflowed = true;
             self.set_cursor(step, None);
         }
@@ -90,7 +90,7 @@ mod tests {
     use hundi_ledger::id::{BankNumber, NetworkId};
 
     #[test]
-    fn overflow_is_counted_and_withholds_the_cursor_until_the_next_start() {
+    fn overflow_clears_cursor_until_restart() {
         let key =
             |number: usize| Key::Certificate(BankNumber((number >> 16) as u16), number as u16);
         let keys = (1..OUTBOX_ITEMS_MAX).map(|number| (key(number), ())).collect();

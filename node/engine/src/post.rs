@@ -66,21 +66,25 @@ impl Mailbox {
 
     /// Forwards a payer's encrypted name card to the payee, and stores it while a payment waits for
     /// that payee.
-    pub(crate) fn card(
+    pub(crate) fn handle_card(
         &mut self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         (payer, payee): (AuthorId, AuthorId),
         sealed: [u8; SEALED_BYTES],
     ) {
-        let letters = self.letters.of(&payer);
+        let letters = self.letters.of_payer(&payer);
         if !letters.into_iter().any(|(address, _)| address.payee == Some(payee)) {
             return;
         }
-        for page in round.pages_of(|author| author == payee) {
-            round.links.say_if_known(round.step, page, &Message::Card { party: payer, sealed });
+        for page in context.wallet_links(|author| author == payee) {
+            context.links.send_if_supported(
+                context.step,
+                page,
+                &Message::Card { party: payer, sealed },
+            );
         }
         if self.letters.is_waiting(&payer, &payee) {
-            self.cards.put(round.step, (payer, payee), sealed);
+            self.cards.put(context.step, (payer, payee), sealed);
         }
     }
 
@@ -91,9 +95,9 @@ impl Mailbox {
 
     /// Stores a payment and offers it to its possible payees. `payee` is set if the payer's web
     /// wallet sent it, and `None` if another node did.
-    pub(crate) fn posted(
+    pub(crate) fn handle_payment(
         &mut self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         from: LinkId,
         payee: Option<AuthorId>,
         entry: &Verified<Entry>,
@@ -101,43 +105,44 @@ impl Mailbox {
     ) {
         let address = Address { payer: entry.header().author, entry: entry.id(), payee };
         // Hubs relay payments to each other, so drop duplicates to prevent loops.
-        if payee.is_none() && self.letters.of(&address.payer).any(|(it, _)| it.entry == entry.id())
+        if payee.is_none()
+            && self.letters.of_payer(&address.payer).any(|(it, _)| it.entry == entry.id())
         {
             return;
         }
         if let Some(answered) = self.letters.get(&address).filter(|it| it.payment.is_none()) {
-            return answered.receipt.iter().for_each(|receipt| round.reply(from, receipt));
+            return answered.receipt.iter().for_each(|receipt| context.reply(from, receipt));
         }
         let payment = Payment { entry: Item::Entry((**entry).clone()).encode(), previous };
-        let Some(offer) = round.offer(&payment) else { return };
-        let letter = Letter { since: round.now(), payment: Some(payment), ..Letter::default() };
-        self.letters.put(round, address, letter);
-        let pages = round.pages_of(|author| payee.is_none_or(|payee| payee == author));
-        pages.iter().for_each(|page| round.links.say(round.step, *page, &offer));
+        let Some(offer) = context.offer(&payment) else { return };
+        let letter = Letter { since: context.now(), payment: Some(payment), ..Letter::default() };
+        self.letters.put(context, address, letter);
+        let pages = context.wallet_links(|author| payee.is_none_or(|payee| payee == author));
+        pages.iter().for_each(|page| context.links.send_message(context.step, *page, &offer));
         // The payee may be a standalone node, or connected to another hub.
         if payee.is_none() || pages.is_empty() {
-            round.links.pass_on(round.step, round.replica, from, &offer);
+            context.links.relay_offer(context.step, context.replica, from, &offer);
         }
     }
 
     /// Sends a web wallet its waiting payments and name cards, after the link's first sync session.
-    pub(crate) fn met(
+    pub(crate) fn deliver_waiting(
         &mut self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         link: LinkId,
         villager: AuthorId,
     ) {
-        let now = round.now();
-        self.villagers.note(round.step, villager, now);
+        let now = context.now();
+        self.villagers.record_visit(context.step, villager, now);
         let own = self.letters.iter().filter(|(it, _)| it.payee.is_none_or(|it| it == villager));
         for (Address { payer, .. }, letter) in own {
-            let Some(offer) = letter.payment.as_ref().and_then(|it| round.offer(it)) else {
+            let Some(offer) = letter.payment.as_ref().and_then(|it| context.offer(it)) else {
                 continue;
             };
-            round.links.say(round.step, link, &offer);
+            context.links.send_message(context.step, link, &offer);
             if let Some(sealed) = self.cards.get(&(*payer, villager)) {
-                round.links.say_if_known(
-                    round.step,
+                context.links.send_if_supported(
+                    context.step,
                     link,
                     &Message::Card { party: *payer, sealed },
                 );
@@ -147,36 +152,36 @@ impl Mailbox {
 
     /// Handles a payee's acknowledgement of a payment, received from this hub or by QR code. The
     /// receipt is forwarded to the payer and stored for couriers.
-    pub(crate) fn answered(
+    pub(crate) fn handle_acknowledgement(
         &mut self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         payee: AuthorId,
         said: PaymentAck,
     ) {
         let PaymentAck { payer, entry, sequence, receipt, is_refusal } = said;
         let address = Address { payer, entry, payee: Some(payee) };
-        let receipt = receipt.and_then(|id| round.step.item(&Key::receipt(payee, id)));
+        let receipt = receipt.and_then(|id| context.step.item(&Key::receipt(payee, id)));
         let is_known = |held: &Letter| {
             held.payment.is_none() && (receipt.is_none() || held.receipt == receipt)
         };
         let is_real =
-            || round.is_undecided(&address) || round.outcome(&address, sequence).is_some();
+            || context.is_undecided(&address) || context.outcome(&address, sequence).is_some();
         if self.letters.get(&address).map_or_else(|| !is_real(), is_known) {
             return;
         }
-        for page in round.pages_of(|author| author == payer) {
-            receipt.iter().for_each(|receipt| round.reply(page, receipt));
+        for page in context.wallet_links(|author| author == payer) {
+            receipt.iter().for_each(|receipt| context.reply(page, receipt));
         }
-        self.letters.remove(round.step, &Address { payee: None, ..address });
+        self.letters.remove(context.step, &Address { payee: None, ..address });
         let refuses = is_refusal.then_some(sequence);
-        let letter = Letter { since: round.now(), payment: None, receipt, refuses };
-        self.letters.put(round, address, letter);
+        let letter = Letter { since: context.now(), payment: None, receipt, refuses };
+        self.letters.put(context, address, letter);
     }
 
     /// Forwards a payee's "no verdict yet" reply to the payer.
-    pub(crate) fn not_now(
+    pub(crate) fn handle_deferral(
         &self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         payee: AuthorId,
         entry: Hash,
         reason: DeferReason,
@@ -186,64 +191,73 @@ impl Mailbox {
         else {
             return;
         };
-        for page in round.pages_of(|author| author == address.payer) {
-            round.links.say(round.step, page, &Message::Reply(Reply::NotNow { entry, reason }));
+        for page in context.wallet_links(|author| author == address.payer) {
+            context.links.send_message(
+                context.step,
+                page,
+                &Message::Reply(Reply::NotNow { entry, reason }),
+            );
         }
     }
 
     /// Pushes a new item to the web wallets that it concerns, and deletes the letters that it makes
     /// obsolete.
-    pub(crate) fn forward(&mut self, round: &mut MailboxContext<'_, '_>, key: Key, source: Source) {
-        let is_by_page = source.link().is_some_and(|link| round.links.is_page(link));
+    pub(crate) fn forward(
+        &mut self,
+        context: &mut MailboxContext<'_, '_>,
+        key: Key,
+        source: Source,
+    ) {
+        let is_by_page = source.link().is_some_and(|link| context.links.is_web_wallet(link));
         let letters = &self.letters;
         let concerns = |page: AuthorId| match key {
             Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => true,
             Key::Grant(author, _) => author == page,
             Key::Checkpoint(payer) => {
-                payer == page || letters.of(&payer).any(|(it, _)| it.payee == Some(page))
+                payer == page || letters.of_payer(&payer).any(|(it, _)| it.payee == Some(page))
             }
             // A receipt from another node does not say which payment it is for, so send it to every
             // payer waiting for its signer.
             Key::Receipt(signer, _) if !is_by_page => letters
-                .of(&page)
+                .of_payer(&page)
                 .any(|(it, letter)| it.payee == Some(signer) && letter.payment.is_some()),
             Key::Receipt(..) | Key::Entry(..) => false,
         };
-        let pages = round.links.pages(round.replica).filter(|page| concerns(page.author));
+        let pages = context.links.web_wallets(context.replica).filter(|page| concerns(page.author));
         let pages = pages.map(|page| page.link).filter(|page| source.link() != Some(*page));
         for page in pages.collect::<Vec<_>>() {
             // A wallet accepts an alert only for a known author, so send the author's grant first.
-            if let Some(grant) = alert_grant(round.replica, &key) {
-                round.step.send(page, Payload::Item(grant));
+            if let Some(grant) = alert_grant(context.replica, &key) {
+                context.step.send(page, Payload::Item(grant));
             }
-            round.step.send(page, Payload::Item(key));
+            context.step.send(page, Payload::Item(key));
         }
-        self.sweep(round, key);
+        self.sweep(context, key);
     }
 
     /// Deletes the letters of decided payments that are acknowledged or have expired uncollected. A
     /// refusal is kept while the bank reports the payment as settled, since the bank has yet to see
     /// it.
-    fn sweep(&mut self, round: &mut MailboxContext<'_, '_>, news: Key) {
-        let has_served = |address: &Address, letter: &Letter| match news {
+    fn sweep(&mut self, context: &mut MailboxContext<'_, '_>, new_key: Key) {
+        let is_obsolete = |address: &Address, letter: &Letter| match new_key {
             Key::Checkpoint(payer) if payer == address.payer && letter.payment.is_none() => {
-                letter.refuses.and_then(|at| round.outcome(address, at)) != Some(Outcome::Settled)
+                letter.refuses.and_then(|at| context.outcome(address, at)) != Some(Outcome::Settled)
             }
             Key::Bulletin(bank) => {
                 let kept = address.payee.map_or(LETTER_TO_WHOMEVER_KEPT_S, |_| LETTER_KEPT_S);
-                letter.since.saturating_add(kept) < round.replica.bank_time(bank)
+                letter.since.saturating_add(kept) < context.replica.bank_time(bank)
             }
             _ => false,
         };
-        if !matches!(news, Key::Checkpoint(_) | Key::Bulletin(_)) {
+        if !matches!(new_key, Key::Checkpoint(_) | Key::Bulletin(_)) {
             return;
         }
-        let served = self.letters.iter().filter(|(it, letter)| has_served(it, letter));
-        let gone = served.map(|(address, _)| *address).filter(|it| !round.is_undecided(it));
+        let served = self.letters.iter().filter(|(it, letter)| is_obsolete(it, letter));
+        let gone = served.map(|(address, _)| *address).filter(|it| !context.is_undecided(it));
         for address in gone.collect::<Vec<_>>() {
-            self.letters.remove(round.step, &address);
+            self.letters.remove(context.step, &address);
         }
-        self.cards.retain(round.step, |(payer, payee)| self.letters.is_waiting(payer, payee));
+        self.cards.retain(context.step, |(payer, payee)| self.letters.is_waiting(payer, payee));
     }
 }
 
@@ -257,8 +271,11 @@ impl MailboxContext<'_, '_> {
 
     /// Returns the links of the matching web wallets. Wallets that have not finished a sync session
     /// are excluded, because they may not know of a freeze yet.
-    fn pages_of(&self, is_meant: impl Fn(AuthorId) -> bool) -> Vec<LinkId> {
-        let pages = self.links.pages(self.replica).filter(|it| it.is_met && is_meant(it.author));
+    fn wallet_links(&self, is_recipient: impl Fn(AuthorId) -> bool) -> Vec<LinkId> {
+        let pages = self
+            .links
+            .web_wallets(self.replica)
+            .filter(|it| it.has_synced && is_recipient(it.author));
         pages.map(|page| page.link).collect()
     }
 
@@ -272,7 +289,7 @@ impl MailboxContext<'_, '_> {
 
     fn reply(&mut self, link: LinkId, receipt: &[u8]) {
         if let Ok(receipt) = List::new(receipt.to_vec()) {
-            self.links.say(self.step, link, &Message::Reply(Reply::Receipt(receipt)));
+            self.links.send_message(self.step, link, &Message::Reply(Reply::Receipt(receipt)));
         }
     }
 

@@ -41,7 +41,7 @@ pub(crate) fn sign(
 }
 
 /// Verifies a key proof from one end of a link, identified by `initiator`.
-pub(crate) fn holds(
+pub(crate) fn is_valid(
     network: &NetworkId,
     handshake_hash: &[u8; 32],
     initiator: bool,
@@ -58,16 +58,19 @@ mod tests {
     use hundi_ledger::id::BankNumber;
 
     #[test]
-    fn bound_to_link_end_and_author() {
+    fn proof_is_bound_to_link_end_and_author() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
         let elsewhere = AuthorId { bank: BankNumber(2), ..author };
         let (network, link) = (NetworkId([2; 32]), [3; 32]);
         let signature = sign(&network, &link, true, &author, &key);
-        assert!(holds(&network, &link, true, &author, &signature));
-        assert!(!holds(&network, &link, false, &author, &signature), "reflected");
-        assert!(!holds(&network, &[4; 32], true, &author, &signature), "another link");
-        assert!(!holds(&NetworkId([5; 32]), &link, true, &author, &signature), "another network");
-        assert!(!holds(&network, &link, true, &elsewhere, &signature), "another bank");
+        assert!(is_valid(&network, &link, true, &author, &signature));
+        assert!(!is_valid(&network, &link, false, &author, &signature), "reflected");
+        assert!(!is_valid(&network, &[4; 32], true, &author, &signature), "another link");
+        assert!(
+            !is_valid(&NetworkId([5; 32]), &link, true, &author, &signature),
+            "another network"
+        );
+        assert!(!is_valid(&network, &link, true, &elsewhere, &signature), "another bank");
     }
 }

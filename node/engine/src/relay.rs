@@ -9,7 +9,7 @@ mod foresee;
 mod summary;
 
 pub(crate) use fault::Faults;
-pub(crate) use summary::{author_of, is_mark, is_summary, marks};
+pub(crate) use summary::{author_of, is_marker_key, is_summary, marker_matches};
 
 use crate::output::Published;
 use crate::step::Step;
@@ -77,12 +77,12 @@ impl Relay {
     }
 
     /// Schedules items and state rows for deletion in the first call.
-    pub(crate) fn let_go(&mut self, items: Vec<Key>, state: Vec<Vec<u8>>) {
+    pub(crate) fn schedule_deletion(&mut self, items: Vec<Key>, state: Vec<Vec<u8>>) {
         (self.superfluous, self.stale) = (items, state);
     }
 
     /// Performs the deletions that were scheduled at load time.
-    pub(crate) fn begin(&mut self, step: &mut Step<'_>) {
+    pub(crate) fn flush_deletions(&mut self, step: &mut Step<'_>) {
         for key in core::mem::take(&mut self.superfluous) {
             step.delete_item(key);
         }
@@ -196,7 +196,7 @@ impl Relay {
         shelf: &dyn Shelf,
     ) -> Result<(Verified<Entry>, Option<Status>), Published> {
         let (author, claim) = (entry.header().author, Claim::of(entry.header(), entry.id()));
-        let refusal = self.refuses(&author, &claim, shelf);
+        let refusal = self.rejection_status(&author, &claim, shelf);
         let is_evidence = !is_known && self.contradicts(&author, &claim, shelf);
         let is_for_intake = self.intake && refusal.is_some();
         if (is_known || refusal.is_some()) && !(is_wanted || is_evidence || is_for_intake) {
@@ -229,7 +229,12 @@ impl Relay {
 
     /// Returns the status with which the replica would reject a new entry, or `None` if it would
     /// accept it.
-    fn refuses(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> Option<Status> {
+    fn rejection_status(
+        &self,
+        author: &AuthorId,
+        claim: &Claim,
+        shelf: &dyn Shelf,
+    ) -> Option<Status> {
         let Some(known) = self.replica.author(author, shelf) else {
             return Some(Status::MissingGrant);
         };

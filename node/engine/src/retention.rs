@@ -188,7 +188,7 @@ impl Retention {
         let until = self.bank_time(replica).saturating_add(TOMBSTONE_KEPT_S);
         for ids in ids.chunks(TOMBSTONES_PER_ROW).filter(|_| self.policy == Some(Policy::Village)) {
             if replica.tombstones().len() + ids.len() > TOMBSTONES_MAX {
-                return step.reached(Cap::Tombstones);
+                return step.limit_reached(Cap::Tombstones);
             }
             let Some(row) = ids.first().map(|first| (until, *first)) else { continue };
             step.write_row(tombstone_key(&row), Some(codec::encode(&(row, ids))));
@@ -243,7 +243,7 @@ mod tests {
     use crate::step::StoreOverlay;
 
     #[test]
-    fn tombstones_beyond_the_limit_are_counted_and_not_kept() {
+    fn excess_tombstones_are_dropped_and_counted() {
         let mut replica = Replica::new(hundi_people::Issuer::new("test").network);
         let shelf = BTreeMap::new();
         let mut step = Step::new(0, [0; 32], replica.network(), &shelf, StoreOverlay::default(), 0);

@@ -25,12 +25,12 @@ pub(crate) struct StoreOverlay {
     /// Writes that were issued but are not durable yet, by bank or author.
     pending: BTreeMap<Subject, Writes>,
     /// Stored entries that only the wallet retains, and that are hidden from the replica.
-    aside: BTreeSet<Key>,
+    wallet_only: BTreeSet<Key>,
 }
 
 impl StoreOverlay {
     /// Drops the pending writes up to batch `number`, which the driver's store now contains.
-    pub(crate) fn durable(&mut self, number: u64) {
+    pub(crate) fn mark_durable(&mut self, number: u64) {
         self.pending.retain(|_, writes| {
             writes.retain(|_, (at, _)| *at > number);
             !writes.is_empty()
@@ -38,14 +38,14 @@ impl StoreOverlay {
     }
 
     /// Marks an entry as retained only by the wallet.
-    pub(crate) fn set_aside(&mut self, key: Key) {
+    pub(crate) fn mark_wallet_only(&mut self, key: Key) {
         if matches!(key, Key::Entry(..)) {
-            self.aside.insert(key);
+            self.wallet_only.insert(key);
         }
     }
 
     fn write(&mut self, number: u64, key: Key, bytes: Option<Vec<u8>>) {
-        self.aside.remove(&key);
+        self.wallet_only.remove(&key);
         self.pending.entry(key.subject()).or_default().insert(key, (number, bytes));
     }
 
@@ -74,12 +74,12 @@ impl Shelf for View<'_> {
         let mut items = self.shelf.items(author);
         let pending = self.stored.pending.get(&Subject::Author(*author));
         let entry = |fill: u8| Key::Entry(*author, Hash([fill; 32]));
-        let mut aside = self.stored.aside.range(entry(0)..=entry(0xff)).peekable();
+        let mut aside = self.stored.wallet_only.range(entry(0)..=entry(0xff)).peekable();
         if pending.is_none() && aside.peek().is_none() {
             return items;
         }
         let older = |key: &Key| pending.is_none_or(|pending| !pending.contains_key(key));
-        let held = |key: &Key| !self.stored.aside.contains(key);
+        let held = |key: &Key| !self.stored.wallet_only.contains(key);
         items.retain(|bytes| {
             let item = Item::decode(&self.network, bytes).ok();
             item.map(|item| Key::of(&item)).is_none_or(|key| older(&key) && held(&key))
@@ -137,12 +137,12 @@ impl<'a> Step<'a> {
         u32::try_from(self.now_ms / 1000).unwrap_or(u32::MAX)
     }
 
-    pub(crate) fn reached(&mut self, cap: Cap) {
+    pub(crate) fn limit_reached(&mut self, cap: Cap) {
         self.caps.push(cap);
     }
 
     /// Derives 32 fresh random bytes from the call's entropy.
-    pub(crate) fn draw(&mut self) -> [u8; 32] {
+    pub(crate) fn random_bytes(&mut self) -> [u8; 32] {
         self.draws += 1;
         let mut hasher = blake3::Hasher::new_derive_key("hundi v1 engine entropy");
         hasher.update(&self.entropy).update(&self.draws.to_le_bytes());
@@ -155,9 +155,9 @@ impl<'a> Step<'a> {
     }
 
     /// Stores an item that the wallet needs but the replica does not hold.
-    pub(crate) fn keep_item(&mut self, key: Key, bytes: Vec<u8>) {
+    pub(crate) fn put_wallet_item(&mut self, key: Key, bytes: Vec<u8>) {
         self.put_item(key, bytes);
-        self.stored.set_aside(key);
+        self.stored.mark_wallet_only(key);
     }
 
     /// Returns whether the latest pending write for `key` stores an item instead of deleting it.
@@ -215,7 +215,7 @@ impl<'a> Step<'a> {
     }
 
     /// Queues an output. `finish` fills in its `after` field.
-    pub(crate) fn say(&mut self, output: Output) {
+    pub(crate) fn emit(&mut self, output: Output) {
         self.outputs.push(output);
     }
 

@@ -124,19 +124,19 @@ pub(crate) struct Wallet {
     sales: BTreeMap<Sale, BTreeSet<Hash>>,
     waiting: BTreeMap<Hash, PendingPayment>,
     /// When the timer last revalidated the `waiting` payments, in Unix milliseconds.
-    judged_ms: u64,
+    validated_ms: u64,
     /// Receipts of open entries, which stay in the store even if the replica drops them.
     receipts: BTreeSet<Hash>,
     /// Receipts of entries that are no longer open. These are ignored if they arrive again.
     receipts_done: BTreeSet<Hash>,
     /// The checkpoints most recently received on links, including superseded ones.
-    told: VecDeque<Signed<Checkpoint>>,
+    recent_checkpoints: VecDeque<Signed<Checkpoint>>,
     names: Names,
     shared: SharedSecrets,
     /// Content keys of open outgoing payments, needed to decrypt their receipts.
     content: BTreeMap<Hash, ContentKey>,
     /// Effects queued for the engine to execute.
-    errands: Vec<WalletEffect>,
+    effects: Vec<WalletEffect>,
 }
 
 impl Wallet {
@@ -158,14 +158,14 @@ impl Wallet {
             parts: BTreeMap::new(),
             sales: BTreeMap::new(),
             waiting: BTreeMap::new(),
-            judged_ms: 0,
+            validated_ms: 0,
             receipts: BTreeSet::new(),
             receipts_done: BTreeSet::new(),
-            told: VecDeque::new(),
+            recent_checkpoints: VecDeque::new(),
             names: Names::default(),
             shared: SharedSecrets::new(SHARED_SECRETS_MAX),
             content: BTreeMap::new(),
-            errands: Vec::new(),
+            effects: Vec::new(),
         }
     }
 
@@ -190,8 +190,8 @@ impl Wallet {
     }
 
     /// Drains the queued effects, in execution order.
-    pub(crate) fn take_errands(&mut self) -> Vec<WalletEffect> {
-        core::mem::take(&mut self.errands)
+    pub(crate) fn take_effects(&mut self) -> Vec<WalletEffect> {
+        core::mem::take(&mut self.effects)
     }
 
     /// Returns the records that must still be delivered to the bank or the payee.
@@ -216,11 +216,11 @@ impl Wallet {
     /// Returns a payment's refunds, excluding failed ones.
     fn refunds_of(&self, payment: &Hash) -> impl Iterator<Item = &Record> {
         let refunds = self.refunds.get(payment).into_iter().flatten();
-        refunds.filter_map(|id| self.records.get(id)).filter(|refund| refund.returns())
+        refunds.filter_map(|id| self.records.get(id)).filter(|refund| refund.is_effective_refund())
     }
 
     /// Returns the total refunded of a payment, not counting `refund`.
-    fn returned_besides(&self, payment: &Hash, refund: Option<&Hash>) -> Amount {
+    fn refunded_excluding(&self, payment: &Hash, refund: Option<&Hash>) -> Amount {
         let others = self.refunds_of(payment).filter(|it| Some(&it.id) != refund);
         parts::sum(others.map(|it| it.sum))
     }

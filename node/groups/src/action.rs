@@ -1,11 +1,11 @@
 //! Edits that concern balances: payers, exact amounts, settlements, reminders and undo.
 
 use crate::collection::{self, Collection};
-use crate::edit::{line, sum};
+use crate::edit::{encode_amount, sanitise_line};
 use crate::group::{Group, Refusal};
 use crate::history::Kind;
 use crate::legacy::EXACT;
-use crate::people::{about, hex};
+use crate::people::{hex, member_key};
 use crate::settlement::{Settlement, State};
 use crate::split::Split;
 use crate::view::{people, position};
@@ -88,7 +88,7 @@ impl Group {
                 return self.set_amounts(&bill, &amounts, fields, Vec::new());
             }
             Action::Exact { bill, amounts } => {
-                let mut fields = vec![("split".to_owned(), Split::Items.word().to_owned())];
+                let mut fields = vec![("split".to_owned(), Split::Items.as_str().to_owned())];
                 for (id, minor) in &amounts {
                     fields.extend([
                         (format!("i/{EXACT}{id}/name"), "=".to_owned()),
@@ -105,22 +105,28 @@ impl Group {
                 return self.commit(Kind::Edit, &bill, effects);
             }
             Action::Cash { from, to, minor, bill } => {
-                return self.commit_settlement(Kind::Cash, &self.draft(from, to, minor, bill)?);
+                return self
+                    .commit_settlement(Kind::Cash, &self.draft_settlement(from, to, minor, bill)?);
             }
             Action::Wallet { id, from, to, minor, state } => {
-                return self.report(Settlement {
+                return self.record_wallet_payment(Settlement {
                     id,
                     state,
                     is_cash: false,
-                    ..self.draft(from, to, minor, None)?
+                    ..self.draft_settlement(from, to, minor, None)?
                 });
             }
             Action::Cancel(id) => {
-                return self.commit_settlement(Kind::Cancel, &self.cash(&id)?.revised(State::Void));
+                return self.commit_settlement(
+                    Kind::Cancel,
+                    &self.live_cash_record(&id)?.revised(State::Void),
+                );
             }
             Action::Confirm(id) => {
-                let record =
-                    Settlement { is_separate: true, ..self.cash(&id)?.revised(State::Paid) };
+                let record = Settlement {
+                    is_separate: true,
+                    ..self.live_cash_record(&id)?.revised(State::Paid)
+                };
                 return self.commit_settlement(Kind::Confirm, &record);
             }
             Action::Undo(id) => return self.undo(&id),
@@ -136,7 +142,7 @@ impl Group {
                 position(&people(&self.document), &debtor).ok_or(Refusal::Missing)?;
                 (format!("r/{debtor}/{me}"), self.now.to_string())
             }
-            Action::Code(code) => (about(&self.me(), "code"), line(&code, CODE_MAX)?),
+            Action::Code(code) => (member_key(&self.me(), "code"), sanitise_line(&code, CODE_MAX)?),
         };
         self.write((vec![row], Vec::new()))
     }
@@ -158,14 +164,14 @@ impl Group {
         match amounts.values().copied().fold(0, u64::saturating_add) {
             0 => return Err(Refusal::Empty),
             total if total == current.heading.minor => {}
-            total => fields.push(("sum".to_owned(), sum(total)?)),
+            total => fields.push(("sum".to_owned(), encode_amount(total)?)),
         }
         let written = fields.into_iter().map(|(field, text)| (format!("b/{bill}/{field}"), text));
         self.commit(Kind::Edit, bill, (written.collect(), erased))
     }
 
     /// Validates and builds a new cash settlement record.
-    fn draft(
+    fn draft_settlement(
         &self,
         from: String,
         to: String,
@@ -206,11 +212,11 @@ impl Group {
         })
     }
 
-    fn cash(&self, id: &str) -> Result<Settlement, Refusal> {
+    fn live_cash_record(&self, id: &str) -> Result<Settlement, Refusal> {
         self.document.settlement(id).filter(|it| it.is_cash && it.is_live()).ok_or(Refusal::Missing)
     }
 
-    fn report(&mut self, report: Settlement) -> Result<(), Refusal> {
+    fn record_wallet_payment(&mut self, report: Settlement) -> Result<(), Refusal> {
         let kind = if report.is_live() { Kind::Pay } else { Kind::Fail };
         let Some(known) = self.document.settlement(&report.id) else {
             return self.commit_settlement(kind, &report);
@@ -244,7 +250,7 @@ impl Group {
         });
         let mut erased: Vec<_> = settled.map(|it| format!("b/{}/", it.heading.id)).collect();
         erased.extend(["h/".to_owned(), "r/".to_owned()]);
-        erased.extend(self.document.members().iter().map(|it| about(&it.id, "was")));
+        erased.extend(self.document.members().iter().map(|it| member_key(&it.id, "was")));
         let records =
             summary.payments.into_iter().map(|it| it.record).filter(|it| !it.to.is_empty());
         let written = records.map(|it| it.revised(State::Cleared).row()).collect();

@@ -119,15 +119,15 @@ fn signed(minor: u64) -> i64 {
     i64::try_from(minor).unwrap_or(i64::MAX)
 }
 
-struct Books<'a> {
+struct BalanceBuilder<'a> {
     people: &'a [Person],
     balances: Balances,
     /// The change in balances if all the bank's open bill collections succeed.
     collecting: Balances,
 }
 
-impl Books<'_> {
-    fn book(&mut self, bill: Bill, document: &Document, payments: &[Payment]) -> Expense {
+impl BalanceBuilder<'_> {
+    fn apply_bill(&mut self, bill: Bill, document: &Document, payments: &[Payment]) -> Expense {
         let hold = document.collection(&bill.heading.id);
         let is_legacy = document.has_legacy_collection(&bill.heading.id);
         let people = self.people;
@@ -209,7 +209,8 @@ impl Group {
     pub(crate) fn summary(&self) -> Summary {
         let (document, people) = (&self.document, people(&self.document));
         let zero = Balances::zero(&people);
-        let mut books = Books { people: &people, balances: zero.clone(), collecting: zero };
+        let mut books =
+            BalanceBuilder { people: &people, balances: zero.clone(), collecting: zero };
         let (mut records, statement) = (document.settlements(), self.statement());
         let mut bills = Vec::new();
         if let Some(statement) = &statement {
@@ -228,9 +229,9 @@ impl Group {
         for Payment { record, .. } in payments.iter().filter(|it| it.counts) {
             books.balances.pay(record.parties(&people), record.minor);
         }
-        let book = |bill: Bill| books.book(bill, document, &payments);
+        let book = |bill: Bill| books.apply_bill(bill, document, &payments);
         let mut bills: Vec<_> = bills.into_iter().rev().map(book).collect();
-        let Books { balances, collecting: mut open, .. } = books;
+        let BalanceBuilder { balances, collecting: mut open, .. } = books;
         balances.0.iter().enumerate().for_each(|(person, minor)| open.add(person, *minor));
         for bill in &mut bills {
             bill.is_settling = bill.overlaps(&payments, &people, &open);

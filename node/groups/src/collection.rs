@@ -54,7 +54,7 @@ impl Collection {
 
 impl Document {
     pub(crate) fn collection(&self, bill: &str) -> Option<Collection> {
-        self.under(&format!("b/{bill}/hold/"))
+        self.scan_prefix(&format!("b/{bill}/hold/"))
             .filter_map(|(_, versions)| serde_json::from_str(&versions.last()?.text).ok())
             .max_by_key(Collection::precedence)
     }

@@ -22,7 +22,7 @@ use std::io::{Read, Write};
 /// Maximum number of Automerge changes before the history is compacted into a snapshot.
 const CHANGES_MAX: u64 = 32;
 /// Automerge key of the compressed snapshot from which the history starts.
-const BASE: &str = "";
+const SNAPSHOT_KEY: &str = "";
 /// Maximum size of a decompressed snapshot, in bytes.
 const UNPACKED_BYTES_MAX: usize = 4 << 20;
 /// Key prefix of the version vector, which records each member's latest edit.
@@ -59,21 +59,21 @@ impl Document {
     /// Loads a serialised document. Empty bytes give an empty document.
     pub(crate) fn load(saved: SavedDocument) -> Result<Self, Refusal> {
         let automerge = Automerge::load(&saved.bytes)?;
-        let mut texts = match automerge.get(ROOT, BASE)? {
+        let mut texts = match automerge.get(ROOT, SNAPSHOT_KEY)? {
             Some((base, _)) => unpack(base.as_bytes().unwrap_or_default())?,
             None => Texts::new(),
         };
-        read(&automerge, &mut texts)?;
+        apply_changes(&automerge, &mut texts)?;
         Ok(Self { automerge, saved, texts })
     }
 
     /// Starts a new history from a snapshot. Equal contents always yield the same history.
-    fn begin(texts: Texts) -> Result<Self, Refusal> {
+    fn from_snapshot(texts: Texts) -> Result<Self, Refusal> {
         let base = pack(&texts)?;
         let hash = blake3::derive_key("hundi 2026 history of a group", &base);
         let history: [u8; 16] = std::array::from_fn(|at| hash[at]);
         let mut automerge = Automerge::new().with_actor(ActorId::from(history));
-        put(&mut automerge, [(BASE, base)])?;
+        put(&mut automerge, [(SNAPSHOT_KEY, base)])?;
         Ok(Self {
             saved: SavedDocument { history, bytes: automerge.save_nocompress() },
             automerge,
@@ -107,16 +107,16 @@ impl Document {
 
     /// Returns the values of all keys that start with `prefix`, with the prefix removed from each
     /// key.
-    pub(crate) fn under<'a>(
+    pub(crate) fn scan_prefix<'a>(
         &'a self,
-        begin: &str,
+        prefix: &str,
     ) -> impl Iterator<Item = (&'a str, &'a BTreeSet<VersionedText>)> {
-        let from = self.texts.range(begin.to_owned()..);
-        from.map_while(move |(name, written)| Some((name.strip_prefix(begin)?, written)))
+        let from = self.texts.range(prefix.to_owned()..);
+        from.map_while(move |(name, written)| Some((name.strip_prefix(prefix)?, written)))
     }
 
     pub(crate) fn seen(&self) -> VersionVector {
-        self.under(SEEN).filter_map(|(_, it)| it.last()).map(|it| (it.by, it.stamp)).collect()
+        self.scan_prefix(SEEN).filter_map(|(_, it)| it.last()).map(|it| (it.by, it.stamp)).collect()
     }
 
     /// Returns the Lamport timestamp of the next edit.
@@ -147,7 +147,7 @@ impl Document {
         let mut texts = self.texts.clone();
         texts.retain(|name, _| !erased.iter().any(|it| name.starts_with(it)));
         texts.extend(written);
-        *self = Self::begin(texts)?;
+        *self = Self::from_snapshot(texts)?;
         Ok(())
     }
 
@@ -162,7 +162,7 @@ impl Document {
         } else if self.saved.history == other.saved.history
             && other.automerge.merge(&mut self.automerge).is_ok()
         {
-            read(&other.automerge, &mut other.texts)?;
+            apply_changes(&other.automerge, &mut other.texts)?;
             other.saved.bytes = other.automerge.save_nocompress();
             *self = other;
         } else {
@@ -180,7 +180,7 @@ impl Document {
                     texts.entry(name.clone()).or_default().insert(new.clone());
                 }
             }
-            *self = Self::begin(texts)?;
+            *self = Self::from_snapshot(texts)?;
         }
         Ok(())
     }
@@ -199,8 +199,8 @@ fn put<'a>(
 }
 
 /// Overlays `texts` with the values written since the history's snapshot.
-fn read(automerge: &Automerge, texts: &mut Texts) -> Result<(), Refusal> {
-    for name in automerge.keys(ROOT).filter(|name| name != BASE) {
+fn apply_changes(automerge: &Automerge, texts: &mut Texts) -> Result<(), Refusal> {
+    for name in automerge.keys(ROOT).filter(|name| name != SNAPSHOT_KEY) {
         let at_once = automerge.get_all(ROOT, &name)?;
         let at_once = at_once
             .iter()
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_history_stays_short_and_what_is_erased_is_not_in_it() {
+    fn history_is_bounded_and_purges_erased_values() {
         let mut document = Document::load(SavedDocument::default()).unwrap();
         for edit in 0..100 {
             write(&mut document, 1, "sum", &edit.to_string());
@@ -245,7 +245,7 @@ mod tests {
         let mut away = document.clone();
         write(&mut away, 2, "note", "rice");
         let has_name = |it: &Document| {
-            let (base, _) = it.automerge.get(ROOT, BASE).unwrap().unwrap();
+            let (base, _) = it.automerge.get(ROOT, SNAPSHOT_KEY).unwrap().unwrap();
             let base = codec::encode(&unpack(base.as_bytes().unwrap()).unwrap());
             [&base, &it.saved.bytes].iter().any(|it| it.windows(7).any(|it| it == b"Lakshmi"))
         };
@@ -261,7 +261,7 @@ mod tests {
 
         /// Compares with a reference model that records every edit and the edits that it had seen.
         #[test]
-        fn exactly_the_texts_stay_that_nobody_has_seen_and_replaced(
+        fn merge_keeps_exactly_non_superseded_values(
             steps in prop::collection::vec((0..3_usize, 0..3_usize, 0..8_u8), 1..70),
         ) {
             let mut first = Document::load(SavedDocument::default()).unwrap();
@@ -287,7 +287,7 @@ mod tests {
                     known[who].iter().any(|by| edits[by].0 == edits[it].0 && edits[by].2.contains(it))
                 };
                 let expected = known[who].iter().filter(|it| edits[*it].1 && !is_replaced(it));
-                let found = documents[who].under("name").flat_map(|(_, all)| all);
+                let found = documents[who].scan_prefix("name").flat_map(|(_, all)| all);
                 let found: BTreeSet<usize> = found.map(|it| it.text.parse().unwrap()).collect();
                 prop_assert_eq!(found, expected.copied().collect::<BTreeSet<_>>());
             }

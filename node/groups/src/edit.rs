@@ -3,7 +3,7 @@
 use crate::group::{Group, Person, Refusal};
 use crate::history::Kind;
 use crate::legacy::EXACT;
-use crate::people::{self, DOOR, LEFT, hex};
+use crate::people::{self, INVITATION_KEY, LEFT, hex};
 use crate::split::Split;
 use hundi_ledger::money::Amount;
 use serde::{Deserialize, Serialize};
@@ -73,9 +73,10 @@ pub enum Change {
 
 /// Normalises text to one line, replacing control and text-direction characters with spaces. Fails
 /// if the result is empty or longer than `letters_max` characters.
-pub(crate) fn line(text: &str, letters_max: usize) -> Result<String, Refusal> {
-    let turns = |it: char| matches!(it, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    let words = text.split(|it: char| it.is_whitespace() || it.is_control() || turns(it));
+pub(crate) fn sanitise_line(text: &str, letters_max: usize) -> Result<String, Refusal> {
+    let is_direction_mark = |it: char| matches!(it, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let words =
+        text.split(|it: char| it.is_whitespace() || it.is_control() || is_direction_mark(it));
     let line = words.filter(|it| !it.is_empty()).collect::<Vec<_>>().join(" ");
     match line.chars().count() {
         0 => Err(Refusal::Empty),
@@ -84,7 +85,7 @@ pub(crate) fn line(text: &str, letters_max: usize) -> Result<String, Refusal> {
     }
 }
 
-pub(crate) fn sum(minor: u64) -> Result<String, Refusal> {
+pub(crate) fn encode_amount(minor: u64) -> Result<String, Refusal> {
     Amount::new(minor).map(|_| minor.to_string()).map_err(|_| Refusal::Large)
 }
 
@@ -105,29 +106,37 @@ impl Group {
         let drawn: [u8; 16] = std::array::from_fn(|at| entropy[at]);
         let (kind, subject, effects) = match edit {
             Edit::Name(name) => {
-                let written = vec![("name".to_owned(), line(&name, NAME_MAX)?)];
+                let written = vec![("name".to_owned(), sanitise_line(&name, NAME_MAX)?)];
                 (Kind::Rename, String::new(), (written, Vec::new()))
             }
             Edit::Invite => {
-                let effects = (vec![self.document.opening(&drawn)], Vec::new());
+                let effects = (vec![self.document.invitation_row(&drawn)], Vec::new());
                 return self.check_room(&effects).and_then(|()| self.write(effects));
             }
             Edit::Remove(id) => {
                 let member =
                     members.iter().find(|it| hex(&it.id) == id).ok_or(Refusal::Missing)?.id;
                 let (document, present) = (&self.document, self.document.present());
-                let mut written = vec![(people::about(&member, "gone"), LEFT.to_owned())];
+                let mut written = vec![(people::member_key(&member, "gone"), LEFT.to_owned())];
                 written.extend(
                     document.unfixed_bills().flat_map(|it| document.fix_shares(it, &present)),
                 );
                 written.extend(self.retain_name(&id, document.name_of(&id)));
-                (Kind::Leave, id, (written, vec![people::about(&member, "name"), DOOR.to_owned()]))
+                (
+                    Kind::Leave,
+                    id,
+                    (written, vec![people::member_key(&member, "name"), INVITATION_KEY.to_owned()]),
+                )
             }
             Edit::Add { title, minor, at } => {
-                let (title, id) = (line(&title, NAME_MAX)?, self.fresh_id());
+                let (title, id) = (sanitise_line(&title, NAME_MAX)?, self.fresh_id());
                 let made = format!("{} {at}", hex(&drawn));
-                let all =
-                    [("made", made), ("title", title), ("sum", sum(minor)?), ("to", hex(&me))];
+                let all = [
+                    ("made", made),
+                    ("title", title),
+                    ("sum", encode_amount(minor)?),
+                    ("to", hex(&me)),
+                ];
                 let mut written = self.document.fix_shares(&id, &self.document.present());
                 written.extend(all.map(|(what, text)| (format!("b/{id}/{what}"), text)));
                 (Kind::Add, id, (written, Vec::new()))
@@ -166,36 +175,43 @@ impl Group {
         let item = |id: &str| is_there(bill.items.iter().any(|it| it.id == id));
         let one = |what: &str, text: String| Ok((vec![(what.to_owned(), text)], Vec::new()));
         match change {
-            Change::Title(title) => one("title", line(&title, NAME_MAX)?),
+            Change::Title(title) => one("title", sanitise_line(&title, NAME_MAX)?),
             Change::Note(note) if note.trim().is_empty() => {
                 Ok((Vec::new(), vec!["note".to_owned()]))
             }
-            Change::Note(note) => one("note", line(&note, NOTE_MAX)?),
-            Change::Sum(minor) => one("sum", sum(minor)?),
+            Change::Note(note) => one("note", sanitise_line(&note, NOTE_MAX)?),
+            Change::Sum(minor) => one("sum", encode_amount(minor)?),
             Change::ToMember(to) => member(&to).and_then(|()| one("to", to)),
-            Change::ToShop(Person { name, device }) => {
-                one("to", format!("{} {}", line(&device, NAME_MAX)?, line(&name, NOTE_MAX)?))
-            }
+            Change::ToShop(Person { name, device }) => one(
+                "to",
+                format!(
+                    "{} {}",
+                    sanitise_line(&device, NAME_MAX)?,
+                    sanitise_line(&name, NOTE_MAX)?
+                ),
+            ),
             Change::Split(split) if bill.items.iter().any(|it| it.id.starts_with(EXACT)) => {
-                let fields =
-                    [("split", split.word().to_owned()), ("sum", sum(bill.heading.minor)?)];
+                let fields = [
+                    ("split", split.as_str().to_owned()),
+                    ("sum", encode_amount(bill.heading.minor)?),
+                ];
                 Ok((
                     fields.map(|(what, text)| (what.to_owned(), text)).into(),
                     vec![format!("i/{EXACT}")],
                 ))
             }
-            Change::Split(split) => one("split", split.word().to_owned()),
+            Change::Split(split) => one("split", split.as_str().to_owned()),
             Change::Weight(_, weight) if weight > WEIGHT_MAX => Err(Refusal::Large),
             Change::Weight(of, weight) => {
                 member(&of).and_then(|()| one(&format!("w/{of}"), weight.to_string()))
             }
             Change::Item(name, minor) => {
-                let (name, id) = (line(&name, NAME_MAX)?, self.fresh_id());
-                let all = [("name", name), ("price", sum(minor)?)];
+                let (name, id) = (sanitise_line(&name, NAME_MAX)?, self.fresh_id());
+                let all = [("name", name), ("price", encode_amount(minor)?)];
                 Ok((all.map(|(what, text)| (format!("i/{id}/{what}"), text)).into(), Vec::new()))
             }
             Change::Price(of, minor) => {
-                item(&of).and_then(|()| one(&format!("i/{of}/price"), sum(minor)?))
+                item(&of).and_then(|()| one(&format!("i/{of}/price"), encode_amount(minor)?))
             }
             Change::Had(of, by, had) => {
                 item(&of).and(member(&by))?;
@@ -208,11 +224,11 @@ impl Group {
                 one(&what, text)
             }
             Change::Ask => {
-                let unsaid = bill.parts.iter().map(|it| (format!("w/{}", it.member), it.weight));
-                let unsaid = unsaid.filter(|(what, weight)| {
+                let weights = bill.parts.iter().map(|it| (format!("w/{}", it.member), it.weight));
+                let defaulted = weights.filter(|(what, weight)| {
                     *weight > 0 && self.document.text(&format!("b/{id}/{what}")).is_empty()
                 });
-                let pinned = unsaid.map(|(what, weight)| (what, weight.to_string()));
+                let pinned = defaulted.map(|(what, weight)| (what, weight.to_string()));
                 Ok((pinned.chain([("asked".to_owned(), "yes".to_owned())]).collect(), Vec::new()))
             }
             Change::Remove => Ok((Vec::new(), vec![String::new()])),

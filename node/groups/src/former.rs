@@ -7,8 +7,8 @@
 use crate::balances::{Balances, StatementLine, Summary};
 use crate::group::{Group, Refusal, SyncOutcome};
 use crate::history::Event;
-use crate::people::{about, hex, unhex};
-use crate::sealing::{self, Reader};
+use crate::people::{hex, member_key, unhex};
+use crate::sealing::{self, RecipientKey};
 use crate::settlement::{Settlement, State, deduplicate};
 use crate::view::{Person, people, position};
 use hundi_engine::board::{Answer, GroupId, Label, PARCEL_BYTES_MAX, Parcel, Question};
@@ -58,7 +58,7 @@ impl Group {
     }
 
     fn channel(&self) -> GroupId {
-        let hash = blake3::derive_key("hundi 2026 former members of a group", &self.kept.id);
+        let hash = blake3::derive_key("hundi 2026 former members of a group", &self.local.id);
         std::array::from_fn(|at| hash[at])
     }
 
@@ -71,12 +71,16 @@ impl Group {
     }
 
     /// Like [`Group::ask`], for the channel between members and former members.
-    pub(crate) fn ask_former(&self, brings: Option<&[u8; 32]>, cursor: &Cursor) -> Question {
+    pub(crate) fn former_sync_request(
+        &self,
+        brings: Option<&[u8; 32]>,
+        cursor: &Cursor,
+    ) -> Question {
         let seen = [(self.me(), self.version())].into();
         let has = Label { group: self.channel(), sender: self.keys.sender, seen, roster: 0 };
         let parcel = brings.map(|entropy| {
             let mut room = PARCEL_BYTES_MAX - 4;
-            let seal = |(message, readers): (Message, Vec<Reader>)| {
+            let seal = |(message, readers): (Message, Vec<RecipientKey>)| {
                 let sealed =
                     sealing::seal(json!(message).to_string().as_bytes(), &readers, entropy)?;
                 room = room.checked_sub(sealed.len() + 4)?;
@@ -89,18 +93,18 @@ impl Group {
         Question { has, skips, parcel }
     }
 
-    fn messages(&self) -> Vec<(Message, Vec<Reader>)> {
+    fn messages(&self) -> Vec<(Message, Vec<RecipientKey>)> {
         let (people, members) = (people(&self.document), self.document.members());
         if self.is_former() {
             let present = members.iter().filter(|it| !it.is_gone);
-            let readers = present.filter_map(|it| self.keys.with(&it.sender)).collect();
+            let readers = present.filter_map(|it| self.keys.shared_with(&it.sender)).collect();
             let me = people.iter().find(|it| it.has_id(&hex(&self.me())));
             return me.map(|me| (self.message(me), readers)).into_iter().collect();
         }
         let summary = self.summary();
         let address = |former: &Person| {
             let own = members.iter().filter(|it| former.has_id(&hex(&it.id)));
-            let readers = own.filter_map(|it| self.keys.with(&it.sender)).collect();
+            let readers = own.filter_map(|it| self.keys.shared_with(&it.sender)).collect();
             (self.message_with_statement(former, &people, &summary), readers)
         };
         people.iter().rev().filter(|it| it.member.is_gone).map(address).collect()
@@ -108,7 +112,7 @@ impl Group {
 
     fn rows(&self, prefix: &str) -> Vec<(String, String)> {
         self.document
-            .under(prefix)
+            .scan_prefix(prefix)
             .filter_map(|(key, versions)| {
                 Some((format!("{prefix}{key}"), versions.last()?.text.clone()))
             })
@@ -123,7 +127,7 @@ impl Group {
                 .is_some_and(|event| settlements.iter().any(|it| it.id == event.subject))
         });
         let reminders = self.rows("r/").into_iter().filter(|it| it.0.contains(&former.member.id));
-        let code = self.rows(&about(&self.me(), "code"));
+        let code = self.rows(&member_key(&self.me(), "code"));
         let rows = events.chain(reminders).chain(code).collect();
         Message { statement: None, settlements, rows }
     }
@@ -163,7 +167,7 @@ impl Group {
     }
 
     /// Like [`Group::hear`], for the channel between members and former members.
-    pub(crate) fn hear_former(
+    pub(crate) fn handle_former_response(
         &mut self,
         answer: &Answer,
         cursor: &mut Cursor,
@@ -184,7 +188,7 @@ impl Group {
     fn accepted_rows(&self, parcel: &Parcel) -> Option<Vec<(String, String)>> {
         let document = &self.document;
         let sender = document.members().into_iter().find(|it| it.sender == parcel.label.sender)?;
-        let readers = [self.keys.with(&sender.sender)?];
+        let readers = [self.keys.shared_with(&sender.sender)?];
         let sealed: Vec<Vec<u8>> = borsh::from_slice(&parcel.sealed).ok()?;
         let plain = sealed.iter().find_map(|it| sealing::open(it, &readers).ok())?;
         let mut message: Message = serde_json::from_slice(&plain).ok()?;

@@ -2,10 +2,10 @@
 //! (the board).
 
 use crate::document::{Document, SavedDocument};
-use crate::edit::{NAME_MAX, line};
+use crate::edit::{NAME_MAX, sanitise_line};
 use crate::history::Kind;
 use crate::people::{InvitationSecret, Member, hex};
-use crate::sealing::{self, Keys, Reader, UnsealError};
+use crate::sealing::{self, Keys, RecipientKey, UnsealError};
 use automerge::AutomergeError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::BASE64URL_NOPAD;
@@ -22,7 +22,7 @@ pub(crate) const MEMBERS_MAX: usize = 50;
 /// Format version: the first byte of a stored group and of an invitation.
 const VERSION: u8 = 1;
 /// Prefix of an invitation in a link's URL fragment.
-const MARK: &str = "group=";
+const INVITATION_PREFIX: &str = "group=";
 
 /// The reason why a group operation failed. The wallet page has a message for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize)]
@@ -71,7 +71,10 @@ pub struct Person {
 
 impl Person {
     pub(crate) fn checked(self) -> Result<Self, Refusal> {
-        Ok(Self { name: line(&self.name, NAME_MAX)?, device: line(&self.device, NAME_MAX)? })
+        Ok(Self {
+            name: sanitise_line(&self.name, NAME_MAX)?,
+            device: sanitise_line(&self.device, NAME_MAX)?,
+        })
     }
 }
 
@@ -81,7 +84,7 @@ pub struct Invitation {
     version: u8,
     /// The group's id.
     pub group: GroupId,
-    door: InvitationSecret,
+    secret: InvitationSecret,
     /// The group's name.
     pub name: String,
 }
@@ -94,17 +97,17 @@ impl Invitation {
     pub fn find(text: &str) -> Result<Self, Refusal> {
         let is_inside = |it: char| it.is_ascii_alphanumeric() || "-_".contains(it);
         let read = || {
-            let code = text.split_once(MARK)?.1.split(|it| !is_inside(it)).next()?;
+            let code = text.split_once(INVITATION_PREFIX)?.1.split(|it| !is_inside(it)).next()?;
             let found: Self =
                 borsh::from_slice(&BASE64URL_NOPAD.decode(code.as_bytes()).ok()?).ok()?;
-            Some(Self { name: line(&found.name, NAME_MAX).ok()?, ..found })
+            Some(Self { name: sanitise_line(&found.name, NAME_MAX).ok()?, ..found })
         };
         read().filter(|it| it.version == VERSION).ok_or(Refusal::Invitation)
     }
 
     /// Encodes the invitation as a URL fragment, without the `#`.
     pub fn fragment(&self) -> String {
-        format!("{MARK}{}", BASE64URL_NOPAD.encode(&codec::encode(self)))
+        format!("{INVITATION_PREFIX}{}", BASE64URL_NOPAD.encode(&codec::encode(self)))
     }
 }
 
@@ -137,7 +140,7 @@ pub(crate) struct LocalState {
 /// To sync, send [`Group::ask`] to a relay and pass the response to [`Group::hear`].
 #[derive(Debug)]
 pub struct Group {
-    pub(crate) kept: LocalState,
+    pub(crate) local: LocalState,
     pub(crate) document: Document,
     pub(crate) keys: Keys,
     /// The time for new events, in Unix seconds; 0 if unknown.
@@ -162,8 +165,11 @@ impl Group {
         let drawn = blake3::derive_key("hundi 2026 new group", entropy);
         let [id, door] = [0, 16].map(|from| std::array::from_fn(|at| drawn[from + at]));
         let mut group = Self::empty(id, entropy)?;
-        let mut written = group.document.joining(&group.keys.sender, founder.checked()?);
-        written.extend([("name".to_owned(), line(name, NAME_MAX)?), group.document.opening(&door)]);
+        let mut written = group.document.join_rows(&group.keys.sender, founder.checked()?);
+        written.extend([
+            ("name".to_owned(), sanitise_line(name, NAME_MAX)?),
+            group.document.invitation_row(&door),
+        ]);
         group.write((written, Vec::new()))?;
         Ok(group)
     }
@@ -175,7 +181,7 @@ impl Group {
     /// Returns a [`Refusal`] if the member's name or device id is empty or too long.
     pub fn join(invitation: Invitation, me: Person, entropy: &[u8; 32]) -> Result<Self, Refusal> {
         let mut group = Self::empty(invitation.group, entropy)?;
-        group.kept.waiting = Some((invitation, me.checked()?));
+        group.local.waiting = Some((invitation, me.checked()?));
         Ok(group)
     }
 
@@ -186,7 +192,12 @@ impl Group {
     }
 
     fn of(kept: LocalState, saved: SavedDocument) -> Result<Self, Refusal> {
-        Ok(Self { keys: Keys::new(&kept.seed), document: Document::load(saved)?, kept, now: 0 })
+        Ok(Self {
+            keys: Keys::new(&kept.seed),
+            document: Document::load(saved)?,
+            local: kept,
+            now: 0,
+        })
     }
 
     /// Restores a group from the output of [`Group::save`].
@@ -202,7 +213,7 @@ impl Group {
     /// Serialises the group, including its secrets. Persist the result after each change, before
     /// uploading an update.
     pub fn save(&self) -> Vec<u8> {
-        codec::encode(&(&self.kept, self.document.saved()))
+        codec::encode(&(&self.local, self.document.saved()))
     }
 
     /// Returns this phone's member id.
@@ -212,8 +223,9 @@ impl Group {
 
     /// Returns the current invitation, or `None` if there is no valid one.
     pub fn invitation(&self) -> Option<Invitation> {
-        let (door, name) = (*self.document.doors().first()?, self.document.text("name").to_owned());
-        Some(Invitation { version: VERSION, group: self.kept.id, door, name })
+        let (door, name) =
+            (*self.document.invitation_secrets().first()?, self.document.text("name").to_owned());
+        Some(Invitation { version: VERSION, group: self.local.id, secret: door, name })
     }
 
     /// Builds a sync request for a relay. If `brings` supplies fresh random bytes, the request
@@ -221,18 +233,18 @@ impl Group {
     pub fn ask(&self, brings: Option<&[u8; 32]>) -> Question {
         let members = self.document.members();
         let has = Label {
-            group: self.kept.id,
+            group: self.local.id,
             sender: self.keys.sender,
             seen: self.document.seen(),
-            roster: roster(&members),
+            roster: roster_version(&members),
         };
         let (gone, present): (Vec<_>, Vec<_>) =
             members.iter().filter(|it| it.id != self.me()).partition(|it| it.is_gone);
-        let mut skips = self.kept.skips.clone();
+        let mut skips = self.local.skips.clone();
         skips.extend(gone.iter().map(|it| (it.id, u64::MAX)));
         let parcel = brings.and_then(|entropy| {
-            let members = present.iter().filter_map(|it| self.keys.with(&it.sender));
-            let readers: Vec<Reader> = members.chain(self.invited()).collect();
+            let members = present.iter().filter_map(|it| self.keys.shared_with(&it.sender));
+            let readers: Vec<RecipientKey> = members.chain(self.invitation_keys()).collect();
             let sealed = sealing::seal(&codec::encode(self.document.saved()), &readers, entropy)?;
             Some(Parcel::new(has.clone(), sealed, &self.keys.signing))
         });
@@ -242,40 +254,46 @@ impl Group {
     /// Processes a relay's response, merging the update in it, if any. An unusable update is not
     /// requested again until another has been merged.
     pub fn hear(&mut self, answer: &Answer) -> SyncOutcome {
-        let brings = answer.wants && self.kept.waiting.is_none();
-        let is_ours = |it: &&Parcel| it.label.group == self.kept.id && it.is_sound();
+        let brings = answer.wants && self.local.waiting.is_none();
+        let is_ours = |it: &&Parcel| it.label.group == self.local.id && it.is_sound();
         let Some(parcel) = answer.parcel.as_ref().filter(is_ours) else {
             return SyncOutcome { is_more: false, brings };
         };
-        match self.take(parcel) {
-            Ok(()) => (self.kept.skips, self.kept.trouble) = (BTreeMap::new(), None),
+        match self.merge_parcel(parcel) {
+            Ok(()) => (self.local.skips, self.local.trouble) = (BTreeMap::new(), None),
             Err(trouble) => {
-                if self.kept.skips.len() >= 2 * PARCELS_MAX {
-                    self.kept.skips.clear();
+                if self.local.skips.len() >= 2 * PARCELS_MAX {
+                    self.local.skips.clear();
                 }
-                self.kept.skips.insert(parcel.label.sender.id(), parcel.label.number());
-                self.kept.trouble = trouble.or(self.kept.trouble);
+                self.local.skips.insert(parcel.label.sender.id(), parcel.label.number());
+                self.local.trouble = trouble.or(self.local.trouble);
             }
         }
         SyncOutcome { is_more: true, brings: false }
     }
 
-    fn invited(&self) -> Vec<Reader> {
-        let brought = self.kept.waiting.as_ref().map(|(invitation, _)| invitation.door);
-        self.document.doors().iter().chain(&brought).map(Reader::invited).collect()
+    fn invitation_keys(&self) -> Vec<RecipientKey> {
+        let brought = self.local.waiting.as_ref().map(|(invitation, _)| invitation.secret);
+        self.document
+            .invitation_secrets()
+            .iter()
+            .chain(&brought)
+            .map(RecipientKey::from_invitation)
+            .collect()
     }
 
     /// Decrypts and merges an update from a current member, or from anyone with a valid invitation.
-    fn take(&mut self, parcel: &Parcel) -> Result<(), Option<Trouble>> {
+    fn merge_parcel(&mut self, parcel: &Parcel) -> Result<(), Option<Trouble>> {
         let (label, members) = (&parcel.label, self.document.members());
         let known = members.iter().find(|it| it.id == label.sender.id());
         let is_old = covers(&self.document.seen(), &label.seen);
         if is_old || known.is_some_and(|it| it.is_gone || it.sender != label.sender) {
             return Err(None);
         }
-        let mut readers = self.invited();
-        readers.extend(known.and_then(|it| self.keys.with(&it.sender)));
-        let knows_better = label.seen.contains_key(&self.me()) || label.roster >= roster(&members);
+        let mut readers = self.invitation_keys();
+        readers.extend(known.and_then(|it| self.keys.shared_with(&it.sender)));
+        let knows_better =
+            label.seen.contains_key(&self.me()) || label.roster >= roster_version(&members);
         let plain = sealing::open(&parcel.sealed, &readers).map_err(|shut| match shut {
             UnsealError::ForOthers if known.is_some() && knows_better => Some(Trouble::ShutOut),
             UnsealError::Newer if known.is_some() || members.is_empty() => Some(Trouble::Newer),
@@ -283,7 +301,7 @@ impl Group {
         })?;
         let theirs = borsh::from_slice(&plain).ok().and_then(|it| Document::load(it).ok());
         let theirs = theirs.filter(|it| it.seen() == label.seen).ok_or(None)?;
-        if self.kept.waiting.is_some() {
+        if self.local.waiting.is_some() {
             let all = theirs.members();
             if all.len() >= PEOPLE_MAX - MEMBERS_MAX
                 || all.iter().filter(|it| !it.is_gone).count() >= MEMBERS_MAX
@@ -293,14 +311,14 @@ impl Group {
         }
         let (before, present) = (self.document.clone(), theirs.present());
         self.document.merge(theirs).map_err(|_| None)?;
-        if let Some((_, me)) = self.kept.waiting.take() {
-            let written = self.document.joining(&self.keys.sender, me);
+        if let Some((_, me)) = self.local.waiting.take() {
+            let written = self.document.join_rows(&self.keys.sender, me);
             self.commit(Kind::Join, &hex(&self.me()), (written, Vec::new())).map_err(|_| None)?;
         }
         self.repair(&before, &present, &label.sender.id()).map_err(|_| None)
     }
 }
 
-fn roster(members: &[Member]) -> u16 {
+fn roster_version(members: &[Member]) -> u16 {
     members.iter().fold(0, |count, it| count.saturating_add(1 + u16::from(it.is_gone)))
 }

@@ -67,7 +67,7 @@ impl Event {
     }
 
     /// Records the differences between two versions of a bill in the event.
-    pub(crate) fn comparing(mut self, before: &Fields, after: &Fields) -> Self {
+    pub(crate) fn with_diff(mut self, before: &Fields, after: &Fields) -> Self {
         self.title = after.get("title").or(before.get("title")).cloned().unwrap_or_default();
         for key in before.keys().chain(after.keys()) {
             let values = [before, after].map(|it| it.get(key).cloned().unwrap_or_default());
@@ -84,7 +84,7 @@ pub(crate) type Fields = BTreeMap<String, String>;
 
 impl Document {
     pub(crate) fn fields(&self, bill: &str) -> Fields {
-        self.under(&format!("b/{bill}/"))
+        self.scan_prefix(&format!("b/{bill}/"))
             .filter_map(|(key, versions)| Some((key.to_owned(), versions.last()?.text.clone())))
             .collect()
     }
@@ -106,7 +106,7 @@ impl Group {
     fn digest(&self, id: &str, json: &str) -> Hash {
         Hash(blake3::derive_key(
             "hundi 2026 group event",
-            &codec::encode(&(self.kept.id, id, json)),
+            &codec::encode(&(self.local.id, id, json)),
         ))
     }
 
@@ -130,10 +130,10 @@ impl Group {
 
     /// Applies an edit without adding an event to the change log.
     pub(crate) fn write(&mut self, (mut written, mut erased): EditEffects) -> Result<(), Refusal> {
-        let events = self.document.under("h/").count();
+        let events = self.document.scan_prefix("h/").count();
         // Deleted bills stay in the log, so a full group gains room only if the log shrinks.
         if events > EVENTS_MAX || !erased.is_empty() && self.document.is_full() {
-            let oldest = self.document.under("h/").take(events.div_ceil(4));
+            let oldest = self.document.scan_prefix("h/").take(events.div_ceil(4));
             erased.extend(oldest.map(|(id, _)| format!("h/{id}")));
         }
         if !self.document.signs_edits(&hex(&self.me())) {
@@ -157,7 +157,7 @@ impl Group {
         for (key, text) in &written {
             after.extend(key.strip_prefix(&prefix).map(|key| (key.to_owned(), text.clone())));
         }
-        let mut event = self.event(kind, subject).comparing(&before, &after);
+        let mut event = self.event(kind, subject).with_diff(&before, &after);
         if let (Kind::Rename, [(key, name)]) = (kind, &written[..]) {
             event.changes.insert(key.clone(), [self.document.text(key).to_owned(), name.clone()]);
         }
@@ -183,7 +183,7 @@ impl Group {
             let event = self.verified(id, &members)?;
             Some(Entry { id: id.to_owned(), can_undo: self.inverse(&event).is_some(), event })
         };
-        let mut entries: Vec<_> = self.document.under("h/").filter_map(entry).collect();
+        let mut entries: Vec<_> = self.document.scan_prefix("h/").filter_map(entry).collect();
         entries.reverse();
         entries
     }

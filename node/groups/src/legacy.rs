@@ -7,7 +7,7 @@
 use crate::document::Document;
 use crate::group::{Group, Refusal};
 use crate::history::{Event, Kind};
-use crate::people::{about, hex};
+use crate::people::{hex, member_key};
 use crate::view::{Bill, Person, people, position};
 use hundi_engine::board::MemberId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ pub(crate) const EXACT: &str = "x";
 const PAYERS: &str = "payers:";
 
 pub(crate) fn version_row(member: &MemberId) -> (String, String) {
-    (about(member, "version"), "2".to_owned())
+    (member_key(member, "version"), "2".to_owned())
 }
 
 /// Returns the amount, or weight, that each person paid up front.
@@ -47,7 +47,7 @@ impl Document {
     pub(crate) fn has_legacy_collection(&self, bill: &str) -> bool {
         self.versions(&format!("b/{bill}/asked")).any(|asked| {
             asked.text != FIXED
-                && self.versions(&about(&asked.by, "version")).all(|it| it.stamp > asked.stamp)
+                && self.versions(&member_key(&asked.by, "version")).all(|it| it.stamp > asked.stamp)
         })
     }
 
@@ -77,7 +77,7 @@ impl Document {
         people(self)
             .iter()
             .filter(|it| {
-                it.ids.iter().any(|id| among.contains(id)) && it.said(self, &weights).is_empty()
+                it.ids.iter().any(|id| among.contains(id)) && it.value_at(self, &weights).is_empty()
             })
             .map(|it| (format!("{weights}{}", it.member.id), "1".to_owned()))
             .chain([(format!("b/{bill}/asked"), FIXED.to_owned())])
@@ -104,7 +104,7 @@ impl Group {
             }
         }
         if !ours.is_empty() && !document.signs_edits(&hex(sender)) {
-            written.extend(self.witness(before));
+            written.extend(self.log_unsigned_edits(before));
         }
         if !written.is_empty() {
             self.write((written, Vec::new()))?;
@@ -116,12 +116,12 @@ impl Group {
     }
 
     /// Returns change log events for the bill edits that an older wallet made without logging them.
-    fn witness(&self, before: &Document) -> Vec<(String, String)> {
+    fn log_unsigned_edits(&self, before: &Document) -> Vec<(String, String)> {
         let (document, seen) = (&self.document, before.seen());
         let mut authors = document.seen();
         authors.retain(|id, stamp| seen.get(id) < Some(&*stamp) && !document.signs_edits(&hex(id)));
         let arrived: Vec<_> = document
-            .under("h/")
+            .scan_prefix("h/")
             .filter(|(id, _)| before.text(&format!("h/{id}")).is_empty())
             .filter_map(|(_, versions)| Event::parse(&versions.last()?.text))
             .collect();
@@ -134,7 +134,7 @@ impl Group {
                 _ => Kind::Edit,
             };
             let mut event =
-                self.event(kind, bill).comparing(&before.fields(bill), &document.fields(bill));
+                self.event(kind, bill).with_diff(&before.fields(bill), &document.fields(bill));
             let version = |field: &str| document.versions(&format!("b/{bill}/{field}")).last();
             event.changes.retain(|field, [_, new]| {
                 let mut logged = arrived.iter().filter(|it| it.subject == bill);

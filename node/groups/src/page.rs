@@ -71,8 +71,8 @@ pub struct Page(Option<Group>);
 impl Page {
     /// Executes one request. The response starts with its length, and its JSON has either an
     /// `answer` or a `refused` field.
-    pub fn call(&mut self, said: &[u8]) -> Vec<u8> {
-        let (reply, bytes) = match self.answer(said) {
+    pub fn call(&mut self, request: &[u8]) -> Vec<u8> {
+        let (reply, bytes) = match self.dispatch(request) {
             Ok((answer, bytes)) => (json!({ "answer": answer }), bytes),
             Err(refused) => (json!({ "refused": refused }), Vec::new()),
         };
@@ -81,15 +81,15 @@ impl Page {
         [&length(4 + json.len() + bytes.len())[..], &length(json.len()), &json, &bytes].concat()
     }
 
-    fn answer(&mut self, said: &[u8]) -> Result<(Value, Vec<u8>), Refusal> {
+    fn dispatch(&mut self, request: &[u8]) -> Result<(Value, Vec<u8>), Refusal> {
         let read = || {
-            let (length, rest) = said.split_first_chunk()?;
+            let (length, rest) = request.split_first_chunk()?;
             let (json, bytes) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
             let Call { entropy, now_ms, what } = serde_json::from_slice(json).ok()?;
             Some((what, now_ms, unhex::<[u8; 32]>(&entropy)?, bytes))
         };
         let (what, now_ms, entropy, bytes) = read().ok_or(Refusal::Unreadable)?;
-        let stored = |group: &Group| (json!(hex(&group.kept.id)), group.save());
+        let stored = |group: &Group| (json!(hex(&group.local.id)), group.save());
         let board_answer =
             || codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| Refusal::Unreadable);
         let stamp = self.0.as_ref().map(|it| it.document.stamp());
@@ -137,18 +137,20 @@ impl Page {
                 (Value::Null, codec::encode(&self.group()?.ask(brings.then_some(&entropy))))
             }
             CallKind::AskFormer { brings, cursor } => {
-                let question = self.group()?.ask_former(brings.then_some(&entropy), &cursor);
+                let question =
+                    self.group()?.former_sync_request(brings.then_some(&entropy), &cursor);
                 (Value::Null, codec::encode(&question))
             }
             CallKind::HearFormer { mut cursor } => {
-                let outcome = self.group()?.hear_former(&board_answer()?, &mut cursor)?;
+                let outcome =
+                    self.group()?.handle_former_response(&board_answer()?, &mut cursor)?;
                 let answer = json!({ "is_more": outcome.is_more, "brings": outcome.brings, "cursor": cursor });
                 (answer, changed(self.group()?))
             }
             CallKind::Hear => {
                 let group = self.group()?;
-                let heard = group.hear(&board_answer()?);
-                (json!(heard), if heard.is_more { group.save() } else { Vec::new() })
+                let outcome = group.hear(&board_answer()?);
+                (json!(outcome), if outcome.is_more { group.save() } else { Vec::new() })
             }
         })
     }

@@ -1,11 +1,11 @@
 //! Changes to who shares in bills: guests without an account, late joiners and refunds. All use
 //! document keys from which older wallets compute the same balances.
 
-use crate::edit::{NAME_MAX, line, sum};
+use crate::edit::{NAME_MAX, encode_amount, sanitise_line};
 use crate::group::{Group, MEMBERS_MAX, Person, Refusal};
 use crate::history::Kind;
 use crate::legacy::{EXACT, FIXED};
-use crate::people::{about, hex};
+use crate::people::{hex, member_key};
 use crate::sealing::Keys;
 use crate::split::divide;
 use crate::view::{self, Bill, position};
@@ -52,7 +52,7 @@ impl Group {
             }
             Participation::Refund { title, minor, at, to, among } => {
                 let made = format!("{} {at}", hex(&entropy[..16]));
-                self.add_refund([line(&title, NAME_MAX)?, made], minor, &to, among)
+                self.add_refund([sanitise_line(&title, NAME_MAX)?, made], minor, &to, among)
             }
         }
     }
@@ -66,9 +66,9 @@ impl Group {
         // No wallet encrypts to this key, which has small order.
         let sender = Sender { sealing: SealingKey([0; 32]), ..Keys::new(entropy).sender };
         let id = hex(&sender.id());
-        let guest = Person { name: line(name, NAME_MAX)?, device: format!("{GUEST}{id}") };
+        let guest = Person { name: sanitise_line(name, NAME_MAX)?, device: format!("{GUEST}{id}") };
         let (document, present) = (&self.document, self.document.present());
-        let mut written = document.joining(&sender, guest);
+        let mut written = document.join_rows(&sender, guest);
         written.extend(document.unfixed_bills().flat_map(|it| document.fix_shares(it, &present)));
         self.commit(Kind::Join, &id, (written, Vec::new()))
     }
@@ -92,8 +92,8 @@ impl Group {
         let mut event = self.event(Kind::Leave, guest);
         event.changes.insert("merged".to_owned(), [guest, member].map(str::to_owned));
         let written = vec![
-            (about(&from.id, "device"), to.person.device.clone()),
-            (about(&from.id, "gone"), member.to_owned()),
+            (member_key(&from.id, "device"), to.person.device.clone()),
+            (member_key(&from.id, "gone"), member.to_owned()),
             self.sign(&self.fresh_id(), &event),
         ];
         // Erase the member's own weights, which would override the guest's.
@@ -148,7 +148,7 @@ impl Group {
         let fields = [
             ("made", made),
             ("title", title),
-            ("sum", sum(minor)?),
+            ("sum", encode_amount(minor)?),
             ("to", self.equal_payers(minor, among)),
             ("asked", FIXED.to_owned()),
             ("kind", REFUND.to_owned()),
@@ -171,7 +171,7 @@ impl crate::document::Document {
             !is_closed
                 && !it.member.is_gone
                 && part.weight == 0
-                && it.said(self, &weights).is_empty()
+                && it.value_at(self, &weights).is_empty()
         });
         late.map(|(it, _)| it.member.id.clone()).collect()
     }

@@ -9,7 +9,7 @@ use hundi_ledger::codec;
 use std::collections::BTreeSet;
 
 /// Document key of the invitation secrets.
-pub(crate) const DOOR: &str = "door";
+pub(crate) const INVITATION_KEY: &str = "door";
 
 /// The secret of an invitation.
 pub(crate) type InvitationSecret = [u8; 16];
@@ -32,7 +32,7 @@ pub(crate) fn unhex<T: BorshDeserialize>(text: &str) -> Option<T> {
 }
 
 /// Returns the document key of a member's field.
-pub(crate) fn about(member: &MemberId, what: &str) -> String {
+pub(crate) fn member_key(member: &MemberId, what: &str) -> String {
     format!("m/{}/{what}", hex(member))
 }
 
@@ -42,33 +42,34 @@ pub(crate) const LEFT: &str = "left";
 impl Document {
     /// Returns the rows that add a member. It replaces any member with the same device, which must
     /// have lost or deleted its copy of the group.
-    pub(crate) fn joining(&self, sender: &Sender, person: Person) -> Vec<(String, String)> {
+    pub(crate) fn join_rows(&self, sender: &Sender, person: Person) -> Vec<(String, String)> {
         let earlier = self.members().into_iter();
         let earlier = earlier.filter(|it| !it.is_gone && it.person.device == person.device);
         let mut written: Vec<_> =
-            earlier.map(|it| (about(&it.id, "gone"), hex(&sender.id()))).collect();
+            earlier.map(|it| (member_key(&it.id, "gone"), hex(&sender.id()))).collect();
         let own = [
             ("keys", hex(&codec::encode(sender))),
             ("name", person.name),
             ("device", person.device),
         ];
-        written.extend(own.map(|(what, text)| (about(&sender.id(), what), text)));
+        written.extend(own.map(|(what, text)| (member_key(&sender.id(), what), text)));
         written
     }
 
     /// Returns all current and former members, in joining order.
     pub(crate) fn members(&self) -> Vec<Member> {
         // A member that replaced a concurrently removed member also counts as removed.
-        let slipped: BTreeSet<&str> = self.left().flatten().map(|it| &*it.text).collect();
+        let replacements: BTreeSet<&str> =
+            self.departures().flatten().map(|it| &*it.text).collect();
         let member = |(name, written): (&str, &BTreeSet<VersionedText>)| {
             let (id, VersionedText { stamp, text, .. }) =
                 (name.strip_suffix("/keys")?, written.last()?);
             let own = |what| self.text(&format!("m/{id}/{what}")).to_owned();
-            let is_gone = !own("gone").is_empty() || slipped.contains(id);
+            let is_gone = !own("gone").is_empty() || replacements.contains(id);
             let person = Person { name: own("name"), device: own("device") };
             Some((*stamp, Member { id: unhex(id)?, sender: unhex(text)?, person, is_gone }))
         };
-        let mut members: Vec<_> = self.under("m/").filter_map(member).collect();
+        let mut members: Vec<_> = self.scan_prefix("m/").filter_map(member).collect();
         members.sort_by_key(|(stamp, _)| *stamp);
         members.into_iter().map(|(_, member)| member).collect()
     }
@@ -81,24 +82,25 @@ impl Document {
 
     /// Returns the valid invitation secrets. Each is tagged with the number of departures when it
     /// was created, so that a departure revokes the secrets that the former member knows.
-    pub(crate) fn doors(&self) -> Vec<InvitationSecret> {
-        let gone = self.gone();
-        let all = self.under(DOOR).flat_map(|(_, written)| written.iter().rev());
+    pub(crate) fn invitation_secrets(&self) -> Vec<InvitationSecret> {
+        let gone = self.departure_count_suffix();
+        let all = self.scan_prefix(INVITATION_KEY).flat_map(|(_, written)| written.iter().rev());
         all.filter_map(|it| unhex(it.text.strip_suffix(&gone)?)).collect()
     }
 
     /// Returns the row that makes `secret` the current invitation secret.
-    pub(crate) fn opening(&self, door: &InvitationSecret) -> (String, String) {
-        (DOOR.to_owned(), format!("{}{}", hex(door), self.gone()))
+    pub(crate) fn invitation_row(&self, secret: &InvitationSecret) -> (String, String) {
+        (INVITATION_KEY.to_owned(), format!("{}{}", hex(secret), self.departure_count_suffix()))
     }
 
     /// Returns the values of the `gone` field of each member who left or was removed.
-    fn left(&self) -> impl Iterator<Item = &BTreeSet<VersionedText>> {
-        let ends = self.under("m/").filter(|(name, _)| name.ends_with("/gone")).map(|(_, all)| all);
+    fn departures(&self) -> impl Iterator<Item = &BTreeSet<VersionedText>> {
+        let ends =
+            self.scan_prefix("m/").filter(|(name, _)| name.ends_with("/gone")).map(|(_, all)| all);
         ends.filter(|all| all.iter().any(|it| it.text == LEFT))
     }
 
-    fn gone(&self) -> String {
-        format!(" {}", self.left().count())
+    fn departure_count_suffix(&self) -> String {
+        format!(" {}", self.departures().count())
     }
 }

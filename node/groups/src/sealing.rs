@@ -17,7 +17,7 @@ use x25519_dalek::{PublicKey, StaticSecret};
 /// Format version: the first byte of an encrypted document.
 const VERSION: u8 = 1;
 /// Length of the tag by which a recipient finds its wrapped key, in bytes.
-const TAG: usize = 8;
+const TAG_BYTES: usize = 8;
 
 /// A member's secret keys for one group.
 pub(crate) struct Keys {
@@ -36,10 +36,10 @@ impl Keys {
 
     /// Derives the key shared with another member. Returns `None` if their public key has small
     /// order, which would make the result public.
-    pub(crate) fn with(&self, other: &Sender) -> Option<Reader> {
+    pub(crate) fn shared_with(&self, other: &Sender) -> Option<RecipientKey> {
         let shared = self.sealing.diffie_hellman(&PublicKey::from(other.sealing.0));
         let reader = blake3::derive_key("hundi 2026 two members", shared.as_bytes());
-        shared.was_contributory().then_some(Reader(reader))
+        shared.was_contributory().then_some(RecipientKey(reader))
     }
 }
 
@@ -50,19 +50,19 @@ impl std::fmt::Debug for Keys {
 }
 
 /// A key-wrapping key that the sender shares with one recipient.
-pub(crate) struct Reader([u8; 32]);
+pub(crate) struct RecipientKey([u8; 32]);
 
-impl Reader {
-    pub(crate) fn invited(door: &InvitationSecret) -> Self {
-        Self(blake3::derive_key("hundi 2026 invitation to a group", door))
+impl RecipientKey {
+    pub(crate) fn from_invitation(secret: &InvitationSecret) -> Self {
+        Self(blake3::derive_key("hundi 2026 invitation to a group", secret))
     }
 
     /// Returns this recipient's tag for `salt`, and `key` XORed with its pad. The same operation
     /// wraps and unwraps.
-    fn wrap(&self, salt: &[u8; 32], key: &[u8; 32]) -> ([u8; TAG], [u8; 32]) {
-        let mut pad = [0; TAG + 32];
+    fn wrap(&self, salt: &[u8; 32], key: &[u8; 32]) -> ([u8; TAG_BYTES], [u8; 32]) {
+        let mut pad = [0; TAG_BYTES + 32];
         blake3::Hasher::new_keyed(&self.0).update(salt).finalize_xof().fill(&mut pad);
-        (std::array::from_fn(|at| pad[at]), std::array::from_fn(|at| key[at] ^ pad[TAG + at]))
+        (std::array::from_fn(|at| pad[at]), std::array::from_fn(|at| key[at] ^ pad[TAG_BYTES + at]))
     }
 }
 
@@ -70,12 +70,12 @@ impl Reader {
 struct Sealed {
     version: u8,
     salt: [u8; 32],
-    wraps: Vec<([u8; TAG], [u8; 32])>,
+    wraps: Vec<([u8; TAG_BYTES], [u8; 32])>,
     text: Vec<u8>,
 }
 
 /// Encrypts `plain` for `readers`. The content key is used only once, so the nonce is constant.
-pub(crate) fn seal(plain: &[u8], readers: &[Reader], entropy: &[u8; 32]) -> Option<Vec<u8>> {
+pub(crate) fn seal(plain: &[u8], readers: &[RecipientKey], entropy: &[u8; 32]) -> Option<Vec<u8>> {
     let key = *blake3::keyed_hash(entropy, plain).as_bytes();
     let salt = blake3::derive_key("hundi 2026 salt of a parcel", &key);
     let text = ChaCha20Poly1305::new(&key.into()).encrypt(&Nonce::default(), plain).ok()?;
@@ -93,13 +93,13 @@ pub(crate) enum UnsealError {
     Damaged,
 }
 
-pub(crate) fn open(sealed: &[u8], readers: &[Reader]) -> Result<Vec<u8>, UnsealError> {
+pub(crate) fn open(sealed: &[u8], readers: &[RecipientKey]) -> Result<Vec<u8>, UnsealError> {
     if sealed.first() > Some(&VERSION) {
         return Err(UnsealError::Newer);
     }
     let Sealed { salt, wraps, text, .. } =
         borsh::from_slice(sealed).map_err(|_| UnsealError::Damaged)?;
-    let unwrapped = |reader: &Reader| {
+    let unwrapped = |reader: &RecipientKey| {
         let (tag, _) = reader.wrap(&salt, &[0; 32]);
         wraps.iter().find(|it| it.0 == tag).map(|(_, wrapped)| reader.wrap(&salt, wrapped).1)
     };
@@ -114,18 +114,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_its_readers_open_a_parcel_and_only_as_it_was_sealed() {
+    fn decryption_requires_recipient_and_intact_ciphertext() {
         let [asha, ravi, meena] = [1, 2, 3].map(|seed| Keys::new(&[seed; 32]));
-        let readers = [asha.with(&ravi.sender).unwrap(), Reader::invited(&[9; 16])];
+        let readers =
+            [asha.shared_with(&ravi.sender).unwrap(), RecipientKey::from_invitation(&[9; 16])];
         let mut sealed = seal(b"dinner", &readers, &[7; 32]).unwrap();
-        let by = |keys: &Keys, sealed: &[u8]| open(sealed, &[keys.with(&asha.sender).unwrap()]);
+        let by =
+            |keys: &Keys, sealed: &[u8]| open(sealed, &[keys.shared_with(&asha.sender).unwrap()]);
         assert_eq!(by(&ravi, &sealed).unwrap(), b"dinner");
-        assert_eq!(open(&sealed, &[Reader::invited(&[9; 16])]).unwrap(), b"dinner");
+        assert_eq!(open(&sealed, &[RecipientKey::from_invitation(&[9; 16])]).unwrap(), b"dinner");
         assert_eq!(by(&meena, &sealed), Err(UnsealError::ForOthers));
         *sealed.last_mut().unwrap() ^= 1;
         assert_eq!(by(&ravi, &sealed), Err(UnsealError::Damaged));
         sealed[0] += 1;
         assert_eq!(by(&ravi, &sealed), Err(UnsealError::Newer));
-        assert!(asha.with(&Sender { sealing: SealingKey([0; 32]), ..ravi.sender }).is_none());
+        assert!(
+            asha.shared_with(&Sender { sealing: SealingKey([0; 32]), ..ravi.sender }).is_none()
+        );
     }
 }

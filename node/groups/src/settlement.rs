@@ -124,6 +124,6 @@ impl Document {
     }
 
     pub(crate) fn settlements(&self) -> Vec<Settlement> {
-        self.under("s/").filter_map(|(id, _)| self.settlement(id)).collect()
+        self.scan_prefix("s/").filter_map(|(id, _)| self.settlement(id)).collect()
     }
 }

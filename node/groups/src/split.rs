@@ -16,7 +16,7 @@ pub enum Split {
 }
 
 impl Split {
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Split::Equal => "equal",
             Split::Shares => "shares",
@@ -24,8 +24,8 @@ impl Split {
         }
     }
 
-    pub(crate) fn read(word: &str) -> Option<Self> {
-        [Split::Equal, Split::Shares, Split::Items].into_iter().find(|it| it.word() == word)
+    pub(crate) fn parse(word: &str) -> Option<Self> {
+        [Split::Equal, Split::Shares, Split::Items].into_iter().find(|it| it.as_str() == word)
     }
 }
 
@@ -53,7 +53,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn what_does_not_divide_goes_to_the_first() {
+    fn remainder_goes_to_largest_fraction_then_first() {
         assert_eq!(divide(124_000, &[1; 5]), [24_800; 5]);
         assert_eq!(divide(100, &[0, 1, 1, 1]), [0, 34, 33, 33]);
         assert_eq!(divide(100, &[1, 2]), [33, 67]);
@@ -62,7 +62,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parts_add_up_and_are_within_a_unit_of_what_is_fair(
+        fn parts_sum_exactly_with_sub_unit_error(
             sum in 0..1_u64 << 48,
             weights in prop::collection::vec(prop_oneof![0..3_u64, 0..1_u64 << 56], 1..50),
         ) {

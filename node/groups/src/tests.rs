@@ -9,11 +9,11 @@ use serde_json::json;
 
 /// Returns Asha's group, a replica with Ravi's keys, and the id of a bill of 900 that she paid for
 /// both.
-fn dinner() -> (Group, Group, String) {
+fn group_with_bill() -> (Group, Group, String) {
     let person = |name: &str| Person { name: name.to_owned(), device: format!("1-{name}") };
     let mut asha = Group::begin("Friends", person("Asha"), &[1; 32]).unwrap();
     let ravi = Group::join(asha.invitation().unwrap(), person("Ravi"), &[2; 32]).unwrap();
-    let rows = asha.document.joining(&ravi.keys.sender, person("Ravi"));
+    let rows = asha.document.join_rows(&ravi.keys.sender, person("Ravi"));
     asha.document.write(ravi.me(), rows, &[]).unwrap();
     asha.edit(Edit::Add { title: "Dinner".to_owned(), minor: 900, at: 0 }, &[3; 32]).unwrap();
     let bill = asha.view().bills[0].id.clone();
@@ -21,14 +21,14 @@ fn dinner() -> (Group, Group, String) {
 }
 
 #[test]
-fn a_forged_event_is_neither_listed_nor_undone() {
-    let (mut asha, mut ravi, bill) = dinner();
+fn forged_event_is_not_listed_or_undoable() {
+    let (mut asha, mut ravi, bill) = group_with_bill();
     let (hers, his) = (asha.event(Kind::Add, &bill), ravi.event(Kind::Add, &bill));
     let genuine = ravi.sign("1", &his);
     let wrong_key = ravi.sign("1", &hers).1;
     let altered = genuine.1.replace(r#""at":0"#, r#""at":1"#);
     let wrong_id = ravi.sign("2", &his).1;
-    ravi.kept.id[0] ^= 1;
+    ravi.local.id[0] ^= 1;
     let wrong_group = ravi.sign("1", &his).1;
     for forged in [wrong_key, altered, wrong_id, wrong_group, format!(" {}", json!(his))] {
         asha.document.write(ravi.me(), vec![(genuine.0.clone(), forged)], &[]).unwrap();
@@ -41,10 +41,10 @@ fn a_forged_event_is_neither_listed_nor_undone() {
 }
 
 #[test]
-fn a_bill_collected_by_an_older_wallet_is_a_debt_only_if_the_bank_reports_a_failure() {
+fn legacy_collection_becomes_debt_only_on_failure() {
     let owed = |group: &Group| group.summary().accounts.iter().map(|it| it.balance).max();
     for (state, expected) in [("paid", 0), ("expired", 450)] {
-        let (mut asha, ravi, bill) = dinner();
+        let (mut asha, ravi, bill) = group_with_bill();
         // Ravi collects the bill, and later upgrades.
         for row in [(format!("b/{bill}/asked"), "yes".to_owned()), version_row(&ravi.me())] {
             asha.document.write(ravi.me(), vec![row], &[]).unwrap();

@@ -132,16 +132,16 @@ impl From<people::Member> for Member {
 impl Group {
     /// Returns the group's members and a summary of each bill.
     pub fn view(&self) -> View {
-        let (document, waiting) = (&self.document, self.kept.waiting.as_ref());
+        let (document, waiting) = (&self.document, self.local.waiting.as_ref());
         let mut bills: Vec<Heading> =
             document.bill_ids().filter_map(|id| heading(document, id)).collect();
         bills.reverse();
         View {
-            id: hex(&self.kept.id),
+            id: hex(&self.local.id),
             name: waiting.map_or(document.text("name"), |(it, _)| &it.name).to_owned(),
             me: hex(&self.me()),
             is_waiting: waiting.is_some(),
-            trouble: self.kept.trouble,
+            trouble: self.local.trouble,
             invitation: self.invitation().map(|it| it.fragment()),
             members: document.members().into_iter().map(Member::from).collect(),
             bills,
@@ -158,16 +158,19 @@ impl Group {
         let (heading, items) = (heading(document, id)?, items(document, id, people));
         let text = |what: &str| document.text(&format!("b/{id}/{what}"));
         let weight = |it: &Person| {
-            let unsaid = u64::from(!it.member.is_gone && text("asked").is_empty());
-            it.said(document, &format!("b/{id}/w/")).parse().unwrap_or(unsaid).min(WEIGHT_MAX)
+            let default_weight = u64::from(!it.member.is_gone && text("asked").is_empty());
+            it.value_at(document, &format!("b/{id}/w/"))
+                .parse()
+                .unwrap_or(default_weight)
+                .min(WEIGHT_MAX)
         };
         let weights: Vec<u64> = people.iter().map(weight).collect();
         let takes_part: Vec<u64> = weights.iter().map(|it| u64::from(*it > 0)).collect();
-        let split = Split::read(text("split")).unwrap_or_default();
+        let split = Split::parse(text("split")).unwrap_or_default();
         let by = match split {
             Split::Shares => weights.clone(),
             Split::Items if items.iter().any(|it| it.minor > 0) => {
-                eaten(&items, people, &takes_part)
+                item_totals(&items, people, &takes_part)
             }
             Split::Equal | Split::Items => takes_part,
         };
@@ -187,7 +190,7 @@ impl Group {
 impl Document {
     /// Returns the ids of all bills, oldest first.
     pub(crate) fn bill_ids(&self) -> impl Iterator<Item = &str> {
-        self.under("b/").filter_map(|(name, _)| name.strip_suffix("/made"))
+        self.scan_prefix("b/").filter_map(|(name, _)| name.strip_suffix("/made"))
     }
 
     pub(crate) fn has_bill(&self, id: &str) -> bool {
@@ -208,8 +211,8 @@ impl Person {
     }
 
     /// Returns the value at `prefix` plus the person's member id, preferring their newest id.
-    pub(crate) fn said<'a>(&self, document: &'a Document, begin: &str) -> &'a str {
-        let mut said = self.ids.iter().rev().map(|id| document.text(&format!("{begin}{id}")));
+    pub(crate) fn value_at<'a>(&self, document: &'a Document, prefix: &str) -> &'a str {
+        let mut said = self.ids.iter().rev().map(|id| document.text(&format!("{prefix}{id}")));
         said.find(|it| !it.is_empty()).unwrap_or_default()
     }
 }
@@ -235,7 +238,7 @@ pub(crate) fn people(document: &Document) -> Vec<Person> {
 }
 
 /// Parses an amount in minor units. An invalid one counts as zero.
-fn minor(text: &str) -> u64 {
+fn parse_amount(text: &str) -> u64 {
     text.parse().ok().filter(|it| Amount::new(*it).is_ok()).unwrap_or(0)
 }
 
@@ -249,7 +252,7 @@ fn heading(document: &Document, id: &str) -> Option<Heading> {
         reference: hex(&people::unhex::<[u8; 16]>(reference)?),
         at: text("date").parse::<u32>().or_else(|_| at.parse()).unwrap_or(0).into(),
         title: text("title").to_owned(),
-        minor: Some(minor(text("sum"))).filter(|it| *it > 0).unwrap_or_else(of_items),
+        minor: Some(parse_amount(text("sum"))).filter(|it| *it > 0).unwrap_or_else(of_items),
         is_asked: document.versions(&format!("b/{id}/asked")).any(|it| it.text != FIXED),
     })
 }
@@ -259,16 +262,25 @@ fn items(document: &Document, bill: &str, people: &[Person]) -> Vec<Item> {
         let begin = format!("b/{bill}/i/{id}/");
         let text = |what: &str| document.text(&format!("{begin}{what}"));
         let said = format!("{begin}w/");
-        let had = people.iter().filter(|it| it.said(document, &said) == "1");
+        let had = people.iter().filter(|it| it.value_at(document, &said) == "1");
         let had = had.map(|it| it.member.id.clone()).collect();
-        Item { id: id.to_owned(), name: text("name").to_owned(), minor: minor(text("price")), had }
+        Item {
+            id: id.to_owned(),
+            name: text("name").to_owned(),
+            minor: parse_amount(text("price")),
+            had,
+        }
     };
     let begin = format!("b/{bill}/i/");
-    document.under(&begin).filter_map(|(name, _)| name.strip_suffix("/name")).map(item).collect()
+    document
+        .scan_prefix(&begin)
+        .filter_map(|(name, _)| name.strip_suffix("/name"))
+        .map(item)
+        .collect()
 }
 
 /// Returns each person's total share of the line items, in minor units.
-fn eaten(items: &[Item], people: &[Person], takes_part: &[u64]) -> Vec<u64> {
+fn item_totals(items: &[Item], people: &[Person], takes_part: &[u64]) -> Vec<u64> {
     let mut eaten = vec![0_u64; people.len()];
     for item in items {
         let had: Vec<u64> =
@@ -288,5 +300,5 @@ fn disputes(document: &Document, bill: &str) -> Vec<Dispute> {
         (texts.len() > 1 && !["asked", "date"].contains(&what) && !what.starts_with("hold/"))
             .then(|| Dispute { what: what.to_owned(), texts })
     };
-    document.under(&format!("b/{bill}/")).filter_map(dispute).collect()
+    document.scan_prefix(&format!("b/{bill}/")).filter_map(dispute).collect()
 }

@@ -2,7 +2,7 @@
 //! two devices.
 
 use crate::Refusal;
-use crate::parts::whole;
+use crate::parts::merge_parts;
 use crate::wallet::parse_id;
 use hundi_api::codes::{Codes, ScanProgress};
 use hundi_engine::Engine;
@@ -72,7 +72,8 @@ impl Reader {
         let progress =
             self.0.take(text).map_err(|error| Refusal::input(error).because(Some("no-payment")))?;
         let network = engine.replica().network();
-        let offered = progress.messages.first().and_then(|message| offered(message, &network));
+        let offered =
+            progress.messages.first().and_then(|message| offered_entry_id(message, &network));
         let unanswered = || {
             let own = engine.history(shelf);
             own.iter().filter(|it| is_unanswered(it)).map(|it| it.id).collect()
@@ -105,13 +106,13 @@ impl ScannedCode {
                 now.into_iter().find(|payment| !is_unanswered(payment))
             }
         };
-        let payment = known.map(|payment| whole(engine, shelf, payment).id.to_string());
+        let payment = known.map(|payment| merge_parts(engine, shelf, payment).id.to_string());
         ScanProgress { payment, read: self.read, of: self.of }
     }
 }
 
 /// Returns the ID of the log entry in `message`, if it is a payment offer.
-fn offered(message: &[u8], network: &NetworkId) -> Option<Hash> {
+fn offered_entry_id(message: &[u8], network: &NetworkId) -> Option<Hash> {
     let offer = Offer::decode(message.get(1..)?).ok()?;
     match Item::decode(network, &offer.entry) {
         Ok(Item::Entry(entry)) => Some(entry.id()),

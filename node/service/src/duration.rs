@@ -20,7 +20,7 @@ mod tests {
     use super::in_words;
 
     #[test]
-    fn time_that_is_left_is_said_in_words() {
+    fn duration_formats_as_days_hours_or_minutes() {
         let said = [5, 3_600, 7_300, 86_400, 255_600].map(in_words);
         assert_eq!(said, ["1 minute", "1 hour", "2 hours", "1 day", "2 days 23 hours"]);
     }

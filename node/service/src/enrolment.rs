@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_clock_offset_changes_only_by_a_minute_or_more() {
+    fn clock_offset_ignores_changes_under_one_minute() {
         let bank = 1_000_000;
         assert_eq!(new_clock_offset(0, bank + 59_999, bank), None);
         assert_eq!(new_clock_offset(0, bank - 60_000, bank), Some(-60_000));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn the_invitation_is_kept_until_the_confirmation() {
+    fn invitation_is_kept_until_confirmed() {
         let invitation = Some([7; INVITATION_BYTES]);
         let mut enrolment = Enrolment { invitation, ..Enrolment::new(String::new()) };
         assert!(enrolment.record_joined(false) && !enrolment.record_joined(false));

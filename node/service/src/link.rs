@@ -5,9 +5,9 @@ use hundi_ledger::id::NetworkId;
 use hundi_ledger::request::named::{self, NamedRequest, ReadRequestError};
 
 /// Lower-case prefixes that start a payment request. Neither occurs inside one.
-const BEGINNINGS: [&str; 2] = ["pay=", "hundi:"];
+const PREFIXES: [&str; 2] = ["pay=", "hundi:"];
 
-fn is_inside(character: char) -> bool {
+fn is_request_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || "-_=:".contains(character)
 }
 
@@ -29,15 +29,15 @@ pub fn read(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequest
 
 fn read_last(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequestError> {
     let lower = text.to_ascii_lowercase();
-    let Some(begin) = BEGINNINGS.iter().filter_map(|it| lower.rfind(it)).max() else {
+    let Some(begin) = PREFIXES.iter().filter_map(|it| lower.rfind(it)).max() else {
         return named::read(text, network);
     };
     let rest = &text[begin..];
-    let word = rest.split(|character| !is_inside(character)).next().unwrap_or_default();
+    let word = rest.split(|character| !is_request_char(character)).next().unwrap_or_default();
     named::read(word, network).or_else(|error| {
         // Retry without whitespace, in case an email client wrapped the link.
         let lines = rest.chars().filter(|character| !character.is_whitespace());
-        let whole: String = lines.take_while(|character| is_inside(*character)).collect();
+        let whole: String = lines.take_while(|character| is_request_char(*character)).collect();
         named::read(&whole, network).map_err(|_| error)
     })
 }
@@ -51,7 +51,7 @@ mod tests {
     use hundi_ledger::request::{PaymentRequest, REQUEST_VERSION};
 
     #[test]
-    fn a_request_is_found_in_what_people_paste() {
+    fn request_is_extracted_from_pasted_text() {
         let network = NetworkId([1; 32]);
         let request = PaymentRequest {
             version: REQUEST_VERSION,

@@ -81,7 +81,7 @@ pub fn plain_digit(character: char) -> char {
 
 /// Normalises a character of a number to an ASCII digit, a decimal point, or a comma for any group
 /// separator.
-fn plain(character: char) -> char {
+fn normalise_char(character: char) -> char {
     match character {
         '\u{66b}' => '.',
         '\u{66c}' | '\'' | '’' => ',',
@@ -96,7 +96,7 @@ fn plain(character: char) -> char {
 pub fn parse_amount(text: &str, currency: Currency) -> Result<Amount, ParseMoneyError> {
     let number = || ParseMoneyError::Number(text.to_owned());
     let large = || ParseMoneyError::TooLarge(text.to_owned());
-    let clean: String = pasted(text).chars().map(plain).collect();
+    let clean: String = pasted(text).chars().map(normalise_char).collect();
     let bare = without_currency(&clean.to_uppercase(), currency)
         .ok_or_else(|| ParseMoneyError::OtherCurrency { text: text.to_owned(), currency })?;
     // Treat spaces as group separators.
@@ -176,15 +176,15 @@ pub fn show_number(minor: u64, currency: Currency) -> String {
 /// Rewrites each `N minor units` in an engine or journal message as a formatted amount, such as
 /// `12.50 INR`.
 pub fn in_major_units(text: &str, currency: Currency) -> String {
-    let (mut said, mut rest) = (String::new(), text);
+    let (mut output, mut rest) = (String::new(), text);
     while let Some((part, after)) = rest.split_once(" minor units") {
         rest = after;
         let words = part.trim_end_matches(|it: char| it.is_ascii_digit());
         let sum = part[words.len()..].parse().map(|minor| show(minor, currency));
-        said += words;
-        said += &sum.unwrap_or_default();
+        output += words;
+        output += &sum.unwrap_or_default();
     }
-    said + rest
+    output + rest
 }
 
 #[cfg(test)]
@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parses_what_people_type_and_nothing_else() {
+    fn amount_parser_accepts_local_formats_and_rejects_invalid() {
         let inr = parse_currency("inr").unwrap();
         for (text, minor) in [
             ("12", 1_200),
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn sums_in_messages_are_said_as_people_read_them() {
+    fn minor_units_in_messages_become_major_units() {
         let inr = parse_currency("INR").unwrap();
         let said = "bank 2 owes 1250 minor units, not 5 minor units: ask it";
         assert_eq!(in_major_units(said, inr), "bank 2 owes 12.50 INR, not 0.05 INR: ask it");
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_count_the_decimals_of_the_books() {
+    fn wallet_page_decimals_match_iso_4217() {
         let page = include_str!("../../page/words.js");
         let table = page.split_once("const DECIMALS = [\n").unwrap().1.split_once("];").unwrap().0;
         let on_page = |code: &str| -> u32 {

@@ -11,7 +11,7 @@ use thiserror::Error;
 /// phones cache.
 pub const PORT: u16 = 4250;
 /// Prefix of a hub name in a request hint or URL query.
-const MARK: &str = "box=";
+const HINT_PREFIX: &str = "box=";
 /// Number of hex digits of the hub's key in its name: enough to make finding another key with that
 /// prefix infeasible.
 const KEY_DIGITS: usize = 20;
@@ -58,14 +58,14 @@ impl BoxName {
     /// Finds a hub name (`box=…`) in a request hint, link or message.
     pub fn find(text: &str) -> Option<Self> {
         let lower = text.to_ascii_lowercase();
-        let (_, rest) = lower.split_once(MARK)?;
+        let (_, rest) = lower.split_once(HINT_PREFIX)?;
         let is_inside = |it: char| it.is_ascii_alphanumeric() || ".-".contains(it);
         rest.split(|it| !is_inside(it)).next()?.trim_end_matches('.').parse().ok()
     }
 
     /// Formats the name as `box=NAME`, for a request hint or URL query.
     pub fn hint(&self) -> String {
-        format!("{MARK}{self}")
+        format!("{HINT_PREFIX}{self}")
     }
 
     /// Returns the host name or IP address.
@@ -111,7 +111,7 @@ mod tests {
     use hundi_ledger::id::{BankNumber, PublicKey};
 
     #[test]
-    fn a_box_is_found_in_what_people_paste_and_only_on_the_local_network() {
+    fn box_name_parses_from_text_and_requires_local_host() {
         let author = |byte| AuthorId { bank: BankNumber(1), key: PublicKey([byte; 32]) };
         for host in ["192.168.4.1", "10.42.0.1", "tea-stall.local"] {
             let name = BoxName::new(host, &author(0xab)).unwrap();
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn callers_are_near_by_either_kind_of_address() {
+    fn local_address_check_covers_ipv4_and_ipv6() {
         for (address, near) in [
             ("172.16.0.9", true),
             ("::ffff:192.168.1.2", true),

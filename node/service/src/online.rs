@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_carries_its_token_and_idempotency_key() {
+    fn payment_sends_token_and_idempotency_key() {
         let call = json!({ "path": "/v1/payments", "token": "t", "key": "k", "order": { "n": 1 } });
         let headers = json!({ "authorization": "Bearer t", "idempotency-key": "k" });
         assert_eq!(
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_sent_only_to_the_bank() {
+    fn path_outside_bank_api_is_rejected() {
         for path in ["//example.invalid/v1/", "https://example.invalid/v1/", ""] {
             assert!(request("/v1/counter", &json!({ "path": path, "token": "t" }), sign).is_err());
         }

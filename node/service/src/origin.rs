@@ -17,7 +17,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_for_people_is_spelled_as_their_browsers_do() {
+    fn origin_normalises_case_and_default_port() {
         for (text, spelled) in [
             ("https://Pay.Example.org:443/", "https://pay.example.org"),
             ("http://pay.example.org:80", "http://pay.example.org"),

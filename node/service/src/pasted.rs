@@ -8,13 +8,13 @@ pub fn is_invisible(character: char) -> bool {
     matches!(character, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}' | '\u{ad}')
 }
 
-fn is_around(character: char) -> bool {
+fn is_trimmed(character: char) -> bool {
     character.is_whitespace() || is_invisible(character) || "\"'`“”‘’«»‹›<>".contains(character)
 }
 
 /// Trims the whitespace, quotes and invisible characters around pasted text.
 pub fn pasted(text: &str) -> &str {
-    text.trim_matches(is_around)
+    text.trim_matches(is_trimmed)
 }
 
 /// Cleans a pasted ID, key or code: trims it, and removes all whitespace and invisible characters
@@ -72,20 +72,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_uuid_loses_its_dashes() {
+    fn dashes_are_stripped_only_from_uuids() {
         assert_eq!(parse::<u128>(" 00000000-0000-0000-0000-000000000012"), Ok(12));
         assert!(parse::<u128>("1-2").is_err());
     }
 
     #[test]
-    fn what_stands_around_is_left_out() {
+    fn quotes_and_invisible_characters_are_trimmed() {
         assert_eq!(pasted("\u{feff} \u{201c}Ravi's Tea\u{201d}\r\n"), "Ravi's Tea");
         assert_eq!(pasted_whole("<1-ab\u{200b}cd\n ef>"), "1-abcdef");
         assert_eq!(pasted("\"\""), "");
     }
 
     #[test]
-    fn files_are_read_however_they_were_saved() {
+    fn text_decodes_from_utf8_and_utf16() {
         let text = "name = \"आशा\"\r\n";
         let wide = |mark: &[u8], unit: fn(u16) -> [u8; 2]| {
             let units = text.encode_utf16().flat_map(unit);

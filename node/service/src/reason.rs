@@ -15,7 +15,7 @@ pub(crate) fn reason(view: &PaymentView) -> Option<String> {
     let decided = match view.state {
         PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
         PaymentState::Settled => return None,
-        PaymentState::Refused => view.verdict.and_then(refused),
+        PaymentState::Refused => view.verdict.and_then(explain_payee_verdict),
         PaymentState::Signed | PaymentState::Delivered | PaymentState::Received
             if view.is_unpromised && view.not_now.is_none() =>
         {
@@ -24,13 +24,13 @@ pub(crate) fn reason(view: &PaymentView) -> Option<String> {
         _ => None,
     };
     let asks = matches!(view.purpose, Purpose::GrantRequest { .. });
-    let by_bank = if asks { answered_by_bank } else { decided_by_bank };
+    let by_bank = if asks { explain_limit_outcome } else { explain_payment_outcome };
     let decided = decided.or_else(|| view.outcome.and_then(by_bank));
     decided.map(str::to_owned).or_else(|| view.not_now.map(|reason| reason.to_string()))
 }
 
 /// Formats a payment error for the user, with amounts in major units and the next step.
-pub(crate) fn not_paid(error: &PayError, request: &PaymentRequest, now: u32) -> String {
+pub(crate) fn pay_error_message(error: &PayError, request: &PaymentRequest, now: u32) -> String {
     let sum = |amount: &Amount| show(amount.minor(), request.currency);
     match error {
         PayError::Expired if now > request.expires => format!(
@@ -64,7 +64,7 @@ pub(crate) fn not_paid(error: &PayError, request: &PaymentRequest, now: u32) -> 
 }
 
 /// Returns the stable code of a payment error, if the wallet page has its own translation for it.
-pub(crate) fn code(error: &PayError) -> Option<&'static str> {
+pub(crate) fn pay_error_code(error: &PayError) -> Option<&'static str> {
     Some(match error {
         PayError::Own => "own",
         PayError::Network => "other-network",
@@ -79,7 +79,7 @@ pub(crate) fn code(error: &PayError) -> Option<&'static str> {
 }
 
 /// Returns the stable code of an error in parsing a payment request.
-pub(crate) fn not_read(error: &ReadRequestError) -> &'static str {
+pub(crate) fn request_error_code(error: &ReadRequestError) -> &'static str {
     match error {
         ReadRequestError::OtherNetwork => "other-network",
         ReadRequestError::Parse(ParseRequestError::Damaged) => "damaged",
@@ -88,15 +88,15 @@ pub(crate) fn not_read(error: &ReadRequestError) -> &'static str {
 }
 
 /// Explains why the bank rejected a request for an offline limit.
-fn answered_by_bank(outcome: Outcome) -> Option<&'static str> {
+fn explain_limit_outcome(outcome: Outcome) -> Option<&'static str> {
     Some(match outcome {
         Outcome::RejectedUncovered => "your account holds no money: pay some in, then ask again",
         Outcome::RejectedRefused => "your bank declined a limit this high: contact the bank",
-        outcome => return decided_by_bank(outcome),
+        outcome => return explain_payment_outcome(outcome),
     })
 }
 
-fn decided_by_bank(outcome: Outcome) -> Option<&'static str> {
+fn explain_payment_outcome(outcome: Outcome) -> Option<&'static str> {
     Some(match outcome {
         Outcome::Settled => return None,
         Outcome::Contested => "the payer spent the same money twice: the bank decides who is paid",
@@ -113,7 +113,7 @@ fn decided_by_bank(outcome: Outcome) -> Option<&'static str> {
     })
 }
 
-fn refused(verdict: PayeeVerdict) -> Option<&'static str> {
+fn explain_payee_verdict(verdict: PayeeVerdict) -> Option<&'static str> {
     Some(match verdict {
         PayeeVerdict::Accepted => return None,
         PayeeVerdict::RefusedContradiction => "the payer spent the same money twice",

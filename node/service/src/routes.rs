@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_names_one_part() {
+    fn path_parameter_matches_one_segment() {
         assert_eq!(named("/v1/close", "/v1/close"), Some(""));
         assert_eq!(named("/v1/payments/{id}/codes", "/v1/payments/7/codes"), Some("7"));
         for other in ["/v1/payments/7/codes", "/v1/payments/", "/v1/payments"] {

@@ -100,13 +100,13 @@ mod tests {
     }
 
     #[test]
-    fn account_pays_above_one_offline_payment() {
+    fn amount_above_offline_cap_is_paid_online() {
         let expected = [NONE, Offline, Online, Online, Online, Both, Both, NONE];
         assert_eq!(routes(SHOP, true, &Value::Null), expected);
     }
 
     #[test]
-    fn limit_alone_pays_without_a_network_or_across_banks() {
+    fn disconnected_or_cross_bank_payment_goes_offline() {
         let expected = [NONE, Offline, Offline, Offline, NONE, NONE, NONE, NONE];
         assert_eq!(routes(SHOP, false, &Value::Null), expected);
         assert_eq!(routes(Payee { is_same_bank: false, ..SHOP }, true, &Value::Null), expected);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn guardian_rules_decide_the_preferred_route() {
+    fn guardian_rule_selects_route() {
         for (rule, connected, offline) in [
             ("online_first", Online, Offline),
             ("offline_first", Offline, Offline),
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_are_read_only_from_the_end_of_the_link() {
+    fn flags_are_parsed_only_from_link_suffix() {
         for (text, expected) in [
             ("https://pay.example/#pay=AbO.R.O", [true, true]),
             ("Pay (https://pay.example/#pay=Ab.r.o). Thanks", [true, true]),

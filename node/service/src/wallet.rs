@@ -3,9 +3,9 @@
 use crate::Refusal;
 use crate::money::in_major_units;
 use crate::near::BoxName;
-use crate::parts::whole;
+use crate::parts::merge_parts;
 use crate::pasted;
-use crate::reason::{code, not_paid, not_read, reason};
+use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
 use data_encoding::HEXLOWER;
 use hundi_api::mesh::Alerts;
 use hundi_api::wallet::{
@@ -36,7 +36,7 @@ const BLE_PARAMETER: &str = "ble=";
 pub struct Order<T> {
     before: Option<Command>,
     command: Command,
-    tell: ResponseMapper<T>,
+    respond: ResponseMapper<T>,
 }
 
 /// Converts an engine result into an API response.
@@ -46,21 +46,21 @@ pub type ResponseMapper<T> =
 impl<T> Order<T> {
     fn new<A: Ask>(
         asked: A,
-        tell: impl FnOnce(A::Answer, &Engine, &dyn Shelf) -> Result<T, Refusal> + Send + 'static,
+        map_answer: impl FnOnce(A::Answer, &Engine, &dyn Shelf) -> Result<T, Refusal> + Send + 'static,
     ) -> Self {
         let tell = |answer, engine: &Engine, shelf: &dyn Shelf| {
             let answer = A::read(answer);
             let answer =
                 answer.ok_or_else(|| Refusal::conflict("unexpected response from the engine"));
-            tell(answer?, engine, shelf)
+            map_answer(answer?, engine, shelf)
         };
-        Self { before: None, command: asked.into(), tell: Box::new(tell) }
+        Self { before: None, command: asked.into(), respond: Box::new(tell) }
     }
 
     /// Returns the engine commands in order, and the function that maps the last one's result to a
     /// response.
     pub fn split(self) -> (impl Iterator<Item = Command> + Send, ResponseMapper<T>) {
-        (self.before.into_iter().chain([self.command]), self.tell)
+        (self.before.into_iter().chain([self.command]), self.respond)
     }
 }
 
@@ -114,7 +114,10 @@ pub fn alerts(engine: &Engine, now: u32) -> Alerts {
 pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
     let firsts = engine.history(shelf).into_iter();
     let firsts = firsts.filter(|it| it.parts.first().is_none_or(|first| *first == it.id));
-    History { payments: firsts.map(|it| row(&whole(engine, shelf, it))).collect(), next: None }
+    History {
+        payments: firsts.map(|it| history_row(&merge_parts(engine, shelf, it))).collect(),
+        next: None,
+    }
 }
 
 /// Counts the unsettled log entries that this device relays for others, as neither payer nor payee.
@@ -133,7 +136,7 @@ pub fn carried(engine: &Engine, shelf: &dyn Shelf) -> usize {
 /// # Errors
 /// Fails if the ID is invalid or unknown.
 pub fn payment(engine: &Engine, shelf: &dyn Shelf, id: &str) -> Result<Payment, Refusal> {
-    find(engine, shelf, parse_id(id)?).map(|view| row(&view))
+    find(engine, shelf, parse_id(id)?).map(|view| history_row(&view))
 }
 
 /// Decodes a payment request for the payer, including whether it is already paid
@@ -215,7 +218,7 @@ pub fn withdraw(body: &Withdraw) -> Result<Order<Withdrawn>, Refusal> {
 
 pub(crate) fn read_link(engine: &Engine, link: &str) -> Result<named::NamedRequest, Refusal> {
     let read = crate::link::read(link, &engine.replica().network());
-    read.map_err(|error| Refusal::input(error).because(Some(not_read(&error))))
+    read.map_err(|error| Refusal::input(error).because(Some(request_error_code(&error))))
 }
 
 /// Formats a payment request as a link to the wallet page at `origin`. Includes the payee's
@@ -303,8 +306,8 @@ pub fn pay(
                 search_s: None,
             }),
             Err(error) => {
-                let refusal = Refusal::conflict(not_paid(&error, &asked, now));
-                Err(refusal.because(code(&error)))
+                let refusal = Refusal::conflict(pay_error_message(&error, &asked, now));
+                Err(refusal.because(pay_error_code(&error)))
             }
         });
     // Store the payee's bank-signed record first, so that the history shows their name.
@@ -344,7 +347,8 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
 pub fn recall(body: &Recall) -> Result<Order<Recalled>, Refusal> {
     let amount = Amount::new(body.amount_minor).map_err(Refusal::input)?;
     Ok(Order::new(ask::Recall { amount }, |answer, engine, shelf| {
-        let ids = answer.map_err(|error| Refusal::conflict(error).because(code(&error)))?;
+        let ids =
+            answer.map_err(|error| Refusal::conflict(error).because(pay_error_code(&error)))?;
         let entry = |id| shelf.item(&Key::entry(engine.own_author()?, id));
         let entries = ids.into_iter().filter_map(entry).map(|entry| HEXLOWER.encode(&entry));
         Ok(Recalled { entries: entries.collect() })
@@ -387,11 +391,11 @@ fn payments_of(engine: &Engine, shelf: &dyn Shelf, request: RequestId) -> Vec<Ha
 fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Refusal> {
     let missing =
         || Refusal::missing(format!("payment {id} was not found on this device: see its history"));
-    engine.payment(&id, shelf).map(|it| whole(engine, shelf, it)).ok_or_else(missing)
+    engine.payment(&id, shelf).map(|it| merge_parts(engine, shelf, it)).ok_or_else(missing)
 }
 
 /// Converts a payment to its API representation.
-fn row(view: &PaymentView) -> Payment {
+fn history_row(view: &PaymentView) -> Payment {
     let (unsure, carried_by) = match view.sureness {
         PaymentAssurance::Unsure => (true, None),
         PaymentAssurance::Carried(by) => (false, Some(by)),

@@ -29,20 +29,20 @@ pub(super) fn routes(routes: Routes<Arc<ApiState>>) -> Routes<Arc<ApiState>> {
         .post("/v1/data-plan", "Change the mobile data settings", set_data_plan)
 }
 
-fn joined(app: &ApiState) -> Result<&BankLink, ApiError> {
+fn require_bank_link(app: &ApiState) -> Result<&BankLink, ApiError> {
     let bank = app.bank.as_deref();
     bank.ok_or_else(|| ApiError::conflict("this device has not joined a bank: run `hundi join`"))
 }
 
 async fn data_use(State(app): App) -> Result<Json<DataUse>, ApiError> {
-    Ok(Json(joined(&app)?.data_use().await?))
+    Ok(Json(require_bank_link(&app)?.data_use().await?))
 }
 
 async fn set_data_plan(
     State(app): App,
     Body(change): Body<DataPlanChange>,
 ) -> Result<Json<DataUse>, ApiError> {
-    joined(&app)?.set_data_plan(&change)?;
+    require_bank_link(&app)?.set_data_plan(&change)?;
     data_use(State(app)).await
 }
 
@@ -54,5 +54,5 @@ async fn post(State(app): App, uri: Uri, Body(body): Body<Value>) -> Result<Json
     if app.bank.is_none() && uri.path() == "/v1/phone" {
         return Ok(Json(Value::Null));
     }
-    Ok(Json(joined(&app)?.handle(uri.path(), body).await?))
+    Ok(Json(require_bank_link(&app)?.handle(uri.path(), body).await?))
 }

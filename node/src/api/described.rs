@@ -46,12 +46,12 @@ impl Schemas {
         let mut found = vec![(T::name().into_owned(), T::schema())];
         T::schemas(&mut found);
         for (name, schema) in found {
-            self.note(name, schema);
+            self.register(name, schema);
         }
         Ref::from_schema_name(T::name()).into()
     }
 
-    fn note(&mut self, name: String, schema: RefOr<Schema>) {
+    fn register(&mut self, name: String, schema: RefOr<Schema>) {
         let before = self.0.get(&name);
         debug_assert!(before.is_none_or(|it| *it == schema), "two types are called {name}");
         self.0.insert(name, schema);
@@ -88,14 +88,14 @@ impl<T: ToSchema> DescribeRequest for Body<T> {
 
 impl<T: IntoParams> DescribeRequest for Result<Query<T>, QueryRejection> {
     fn describe(operation: OperationBuilder, _: &mut Schemas) -> OperationBuilder {
-        let told = T::into_params(|| Some(ParameterIn::Query));
-        if told.is_empty() { operation } else { operation.parameters(Some(told)) }
+        let parameters = T::into_params(|| Some(ParameterIn::Query));
+        if parameters.is_empty() { operation } else { operation.parameters(Some(parameters)) }
     }
 }
 
 impl DescribeRequest for Bytes {
     fn describe(operation: OperationBuilder, _: &mut Schemas) -> OperationBuilder {
-        with_request_body(operation, BYTES, text(), Required::True)
+        with_request_body(operation, BYTES, string_schema(), Required::True)
     }
 }
 
@@ -124,7 +124,7 @@ fn with_request_body(
     operation.request_body(Some(body.build()))
 }
 
-fn text() -> RefOr<Schema> {
+fn string_schema() -> RefOr<Schema> {
     ObjectBuilder::new().schema_type(Type::String).into()
 }
 
@@ -158,7 +158,7 @@ impl IntoResponse for File {
 
 impl DescribeResponse for File {
     fn content(_: &mut Schemas) -> (&'static str, RefOr<Schema>) {
-        (BYTES, text())
+        (BYTES, string_schema())
     }
 }
 
@@ -316,7 +316,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         let mut operation =
             OperationBuilder::new().operation_id(Some(format!("{verb}{id}"))).summary(Some(what));
         for name in path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
-            operation = operation.parameter(in_path(name));
+            operation = operation.parameter(path_parameter(name));
         }
         if let Some(tag) = self.tag {
             operation = operation.tag(tag);
@@ -356,7 +356,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     pub fn merge(mut self, others: Self) -> Self {
         self.paths.merge(others.paths);
         for (name, schema) in others.schemas.0 {
-            self.schemas.note(name, schema);
+            self.schemas.register(name, schema);
         }
         Self { router: self.router.merge(others.router), ..self }
     }
@@ -371,8 +371,8 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     /// Builds the router, adding an unauthenticated route that serves the OpenAPI document. `P` is
     /// the body of error responses.
     pub fn finish<P: ToSchema>(self, title: &str, about: &str) -> Router<S> {
-        let told = Arc::new(OnceLock::new());
-        let answer = Arc::clone(&told);
+        let document = Arc::new(OnceLock::new());
+        let answer = Arc::clone(&document);
         let answer = move || ready(Description(answer.get().cloned().unwrap_or_default()));
         let own = Self::open().tag("System").get(PATH, "Get this OpenAPI document", answer);
         let Self { router, mut paths, mut schemas, .. } = self.merge(own);
@@ -396,14 +396,14 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
             .security(Some([SecurityRequirement::new(TOKEN, [""; 0])]))
             .build();
         // Neither call can fail: the document is plain data, and the cell is set only here.
-        let _told = told.set(description.to_json().unwrap_or_default());
+        let _already_set = document.set(description.to_json().unwrap_or_default());
         router
     }
 }
 
-fn in_path(name: &str) -> Parameter {
+fn path_parameter(name: &str) -> Parameter {
     let parameter = ParameterBuilder::new().name(name).parameter_in(ParameterIn::Path);
-    parameter.required(Required::True).schema(Some(text())).build()
+    parameter.required(Required::True).schema(Some(string_schema())).build()
 }
 
 #[doc(hidden)]

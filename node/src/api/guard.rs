@@ -20,7 +20,7 @@ const SMALL_BYTES: usize = 64 * 1024;
 
 /// Timeout for receiving a small body, or each [`SMALL_BYTES`] chunk of a larger one. Generous even
 /// for the slowest connections.
-const PART_TIME_MAX: Duration = Duration::from_secs(30);
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Extracts the token from `Authorization: Bearer TOKEN`. The scheme is case-insensitive.
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {
@@ -58,7 +58,7 @@ pub async fn with_whole_body<F: Future<Output = Response>>(
 ) -> Response {
     let (head, body) = request.into_parts();
     if body.size_hint().upper().is_some_and(|bytes| bytes < SMALL_BYTES as u64) {
-        return match part_in_time(&mut body.into_data_stream().fuse()).await {
+        return match read_chunk_with_timeout(&mut body.into_data_stream().fuse()).await {
             Ok(whole) => run(Request::from_parts(head, whole.into())).await,
             Err(refused) => refused.into_response(),
         };
@@ -67,7 +67,7 @@ pub async fn with_whole_body<F: Future<Output = Response>>(
     let is_large = body.size_hint().lower() > SMALL_BYTES as u64;
     let (broken, why) = oneshot::channel();
     let answering = async {
-        let mut parts = Box::pin(in_time(body, broken).peekable());
+        let mut parts = Box::pin(chunks_with_timeout(body, broken).peekable());
         if !is_large {
             parts.as_mut().peek().await;
         }
@@ -81,13 +81,13 @@ pub async fn with_whole_body<F: Future<Output = Response>>(
 
 /// Streams a body in chunks. If a chunk fails or times out, sends the error to `broken` and leaves
 /// the stream pending forever.
-fn in_time(
+fn chunks_with_timeout(
     body: Body,
     broken: oneshot::Sender<ApiError>,
 ) -> impl Stream<Item = Result<Bytes, Infallible>> {
     let parts = (body.into_data_stream().fuse(), broken);
     stream::unfold(parts, |(mut body, broken)| async move {
-        match part_in_time(&mut body).await {
+        match read_chunk_with_timeout(&mut body).await {
             Ok(part) => (!part.is_empty()).then_some((Ok(part), (body, broken))),
             Err(refused) => {
                 drop(broken.send(refused));
@@ -97,8 +97,8 @@ fn in_time(
     })
 }
 
-async fn part_in_time(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, ApiError> {
-    let Ok(part) = timeout(PART_TIME_MAX, part(body)).await else {
+async fn read_chunk_with_timeout(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, ApiError> {
+    let Ok(part) = timeout(CHUNK_TIMEOUT, read_chunk(body)).await else {
         let detail = "the request did not arrive in time: send it again";
         return Err(ApiError::new(StatusCode::REQUEST_TIMEOUT, detail).retryable("request-timeout"));
     };
@@ -109,7 +109,7 @@ async fn part_in_time(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, ApiError
 }
 
 /// Reads at least [`SMALL_BYTES`] of a body, or the remainder if it is shorter.
-async fn part(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Error> {
+async fn read_chunk(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Error> {
     let mut part = Vec::new();
     while part.len() < SMALL_BYTES
         && let Some(bytes) = body.try_next().await?
@@ -141,7 +141,7 @@ mod tests {
     use tokio::time::sleep;
 
     #[test]
-    fn the_token_is_found_however_the_scheme_is_written() {
+    fn bearer_scheme_is_case_insensitive() {
         let found = |value: &str| {
             let mut headers = HeaderMap::new();
             headers.insert(header::AUTHORIZATION, value.parse().unwrap());
@@ -157,13 +157,13 @@ mod tests {
 
     /// Sends a request body in `pieces`, each after its delay in seconds, and returns the raw
     /// response. The client never closes the connection, so the server must.
-    async fn answered(head: &str, pieces: &[(u64, Vec<u8>)]) -> String {
+    async fn send_in_pieces(head: &str, pieces: &[(u64, Vec<u8>)]) -> String {
         let handler = post(|body: Bytes| async move { format!("{} bytes", body.len()) });
         let routes = Router::new().route("/", handler).layer(from_fn(read_whole));
         let (mut here, there) = duplex(SMALL_BYTES);
         let server = Builder::new(TokioExecutor::new());
         let served = server.serve_connection(TokioIo::new(there), TowerToHyperService::new(routes));
-        let mut said = String::new();
+        let mut response = String::new();
         let asking = async {
             let head = format!("POST / HTTP/1.1\r\nhost: x\r\n{head}\r\n\r\n");
             here.write_all(head.as_bytes()).await.unwrap();
@@ -173,15 +173,15 @@ mod tests {
                 // read below.
                 let _refused = here.write_all(piece).await;
             }
-            here.read_to_string(&mut said).await.unwrap();
+            here.read_to_string(&mut response).await.unwrap();
         };
         let ended = timeout(Duration::from_secs(3_600), async { tokio::join!(served, asking) });
         assert!(ended.await.is_ok(), "its place is still taken: {head}");
-        said
+        response
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_that_stops_coming_is_refused_and_its_place_is_free() {
+    async fn stalled_body_times_out_and_closes_connection() {
         let chunk = |bytes: usize| {
             let size = format!("{bytes:x}\r\n").into_bytes();
             [size, vec![b'x'; bytes], b"\r\n".to_vec()].concat()
@@ -196,19 +196,19 @@ mod tests {
             // Trickling one byte every 20 seconds does not reset the timeout.
             (chunked, vec![(20, chunk(1)); 100]),
         ] {
-            let said = answered(head, &pieces).await;
+            let said = send_in_pieces(head, &pieces).await;
             assert!(said.starts_with("HTTP/1.1 408 "), "{head}: {said}");
             assert!(said.contains("application/problem+json"), "{head}: {said}");
         }
         // A long body on a slow connection succeeds, because the timeout applies per chunk.
         let mut pieces = vec![(20, chunk(SMALL_BYTES)); 10];
         pieces.push((0, b"0\r\n\r\n".to_vec()));
-        let said = answered(&format!("connection: close\r\n{chunked}"), &pieces).await;
+        let said = send_in_pieces(&format!("connection: close\r\n{chunked}"), &pieces).await;
         assert!(said.ends_with("655360 bytes"), "{said}");
     }
 
     #[tokio::test]
-    async fn half_a_request_is_carried_out_by_nobody() {
+    async fn truncated_body_never_reaches_handler() {
         let handler = post(|| async { "carried out" });
         let routes = Router::new().route("/", handler).layer(from_fn(read_whole));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -220,10 +220,10 @@ mod tests {
                 "POST / HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 2\r\n\r\n";
             stream.write_all(format!("{head}{body}").as_bytes()).await.unwrap();
             stream.shutdown().await.unwrap();
-            let mut said = String::new();
+            let mut response = String::new();
             // The read may fail, because the client has already shut down its side.
-            let _hung_up = stream.read_to_string(&mut said).await;
-            assert_eq!(said.contains("carried out"), done, "{body}: {said}");
+            let _hung_up = stream.read_to_string(&mut response).await;
+            assert_eq!(response.contains("carried out"), done, "{body}: {response}");
         }
     }
 }

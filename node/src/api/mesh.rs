@@ -23,7 +23,7 @@ const IMPORT_CHUNK: usize = hundi_engine::limits::PUBLISH_ITEMS_MAX;
 pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
-    let near = near(&app, &listen).await?;
+    let near = box_status(&app, &listen).await?;
     let status = Status {
         near,
         network: app.network.to_string(),
@@ -34,8 +34,8 @@ pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError
         authors: status.authors as u64,
         entries: status.entries as u64,
         cached: status.cached as u64,
-        proofs: texts(&status.proven),
-        frozen: texts(&frozen),
+        proofs: author_strings(&status.proven),
+        frozen: author_strings(&frozen),
         bank_faults: status.faults as u64,
         links: status.links as u64,
         stopped: status.stopped,
@@ -44,7 +44,7 @@ pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError
     Ok(Json(NodeStatus::new(status, app.daemon.mesh_health().await?)))
 }
 
-async fn near(app: &ApiState, listens: &[SocketAddr]) -> Result<Option<BoxStatus>, ApiError> {
+async fn box_status(app: &ApiState, listens: &[SocketAddr]) -> Result<Option<BoxStatus>, ApiError> {
     if app.identity.near.is_none() {
         return Ok(None);
     }
@@ -68,7 +68,7 @@ fn frozen(engine: &hundi_engine::Engine) -> Vec<AuthorId> {
     engine.replica().frozen().copied().collect()
 }
 
-fn texts(authors: &[AuthorId]) -> Vec<String> {
+fn author_strings(authors: &[AuthorId]) -> Vec<String> {
     authors.iter().map(AuthorId::to_string).collect()
 }
 

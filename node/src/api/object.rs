@@ -10,9 +10,9 @@ use std::marker::PhantomData;
 #[derive(Debug)]
 pub struct Object<T>(pub T);
 
-struct Fields<T>(PhantomData<T>);
+struct ObjectVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for Fields<T> {
+impl<'de, T: Deserialize<'de>> Visitor<'de> for ObjectVisitor<T> {
     type Value = Object<T>;
 
     fn expecting(&self, formatter: &mut Formatter) -> fmt::Result {
@@ -26,7 +26,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for Fields<T> {
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Object<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Fields(PhantomData))
+        deserializer.deserialize_map(ObjectVisitor(PhantomData))
     }
 }
 
@@ -36,7 +36,7 @@ mod tests {
     use hundi_api::wallet::Limit;
 
     #[test]
-    fn fields_have_names() {
+    fn only_json_objects_deserialise() {
         let read = |text| serde_json::from_str::<Object<Limit>>(text).map(|it| it.0.limit_minor);
         assert_eq!(read(r#"{ "limit_minor": 5 }"#).unwrap(), 5);
         for wrong in ["[5]", "5", "null", "{}", r#"{ "limit_minor": 5, "more": 1 }"#] {

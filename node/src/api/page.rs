@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Lifetime of a single-use login code.
-const CODE_LASTS: Duration = Duration::from_secs(60);
+const CODE_LIFETIME: Duration = Duration::from_secs(60);
 /// Maximum number of unused login codes.
 const CODES_MAX: usize = 16;
 /// Maximum number of page sessions. Sessions last until the daemon stops or they are evicted.
@@ -39,7 +39,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; 
 pub(super) struct PageAuth {
     address: SocketAddr,
     policy: String,
-    inside: Mutex<PageSessions>,
+    sessions: Mutex<PageSessions>,
 }
 
 #[derive(Debug, Default)]
@@ -51,22 +51,22 @@ struct PageSessions {
 impl PageAuth {
     pub(super) fn new(address: SocketAddr, framed_by: Option<&str>) -> Self {
         let policy = format!("{POLICY}{}", framed_by.unwrap_or("'none'"));
-        Self { address, policy, inside: Mutex::default() }
+        Self { address, policy, sessions: Mutex::default() }
     }
 
-    fn inside(&self) -> MutexGuard<'_, PageSessions> {
-        self.inside.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_sessions(&self) -> MutexGuard<'_, PageSessions> {
+        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns whether `token` is the hash of a page's session token.
-    pub(super) fn knows(&self, token: &blake3::Hash) -> bool {
-        self.inside().pages.contains(token.as_bytes())
+    pub(super) fn has_session(&self, token: &blake3::Hash) -> bool {
+        self.lock_sessions().pages.contains(token.as_bytes())
     }
 
     /// Consumes a single-use login code. Returns whether it existed and had not expired.
-    fn take(&self, code: &str, now: Instant) -> bool {
+    fn redeem_code(&self, code: &str, now: Instant) -> bool {
         let code = *blake3::hash(code.as_bytes()).as_bytes();
-        self.inside().codes.remove(&code).is_some_and(|until| now <= until)
+        self.lock_sessions().codes.remove(&code).is_some_and(|until| now <= until)
     }
 }
 
@@ -75,49 +75,49 @@ pub(super) fn files() -> Router<Arc<ApiState>> {
     Router::new()
         .route(
             "/",
-            get(|app: App, headers: HeaderMap| part(app, headers, Path("index.html".into()))),
+            get(|app: App, headers: HeaderMap| serve_file(app, headers, Path("index.html".into()))),
         )
-        .route("/page/{*name}", get(part))
+        .route("/page/{*name}", get(serve_file))
 }
 
 /// Creates a single-use login code and returns the page URL that contains it.
-pub(super) async fn open(State(app): App) -> Result<Json<PageLink>, ApiError> {
+pub(super) async fn create_login_link(State(app): App) -> Result<Json<PageLink>, ApiError> {
     let code = fresh_token().map_err(ApiError::conflict)?;
-    let mut inside = app.door.inside();
+    let mut sessions = app.page_auth.lock_sessions();
     let now = Instant::now();
-    inside.codes.retain(|_, until| now <= *until);
-    if inside.codes.len() >= CODES_MAX {
+    sessions.codes.retain(|_, until| now <= *until);
+    if sessions.codes.len() >= CODES_MAX {
         return Err(ApiError::conflict("too many pages are being opened: try again in a minute"));
     }
-    inside.codes.insert(*blake3::hash(code.as_bytes()).as_bytes(), now + CODE_LASTS);
-    Ok(Json(PageLink { url: format!("http://{}/#{code}", app.door.address) }))
+    sessions.codes.insert(*blake3::hash(code.as_bytes()).as_bytes(), now + CODE_LIFETIME);
+    Ok(Json(PageLink { url: format!("http://{}/#{code}", app.page_auth.address) }))
 }
 
-pub(super) async fn enter(
+pub(super) async fn create_session(
     State(app): App,
     headers: HeaderMap,
     Body(body): Body<PageLogin>,
 ) -> Result<Json<Session>, ApiError> {
-    names_this_machine(&headers)?;
-    if !app.door.take(&body.code, Instant::now()) {
+    require_loopback_host(&headers)?;
+    if !app.page_auth.redeem_code(&body.code, Instant::now()) {
         let detail = "this link has expired or was already used: `hundi page` prints a new one";
         return Err(ApiError::new(StatusCode::UNAUTHORIZED, detail));
     }
     let token = fresh_token().map_err(ApiError::conflict)?;
-    let mut inside = app.door.inside();
-    if inside.pages.len() >= PAGES_MAX {
-        inside.pages.pop_first();
+    let mut sessions = app.page_auth.lock_sessions();
+    if sessions.pages.len() >= PAGES_MAX {
+        sessions.pages.pop_first();
     }
-    inside.pages.insert(*blake3::hash(token.as_bytes()).as_bytes());
+    sessions.pages.insert(*blake3::hash(token.as_bytes()).as_bytes());
     Ok(Json(Session { token }))
 }
 
-async fn part(
+async fn serve_file(
     State(app): App,
     headers: HeaderMap,
     Path(name): Path<String>,
 ) -> Result<Response, ApiError> {
-    names_this_machine(&headers)?;
+    require_loopback_host(&headers)?;
     let missing = || ApiError::new(StatusCode::NOT_FOUND, "the page has no such file");
     let bytes = match &app.bank {
         Some(bank) if name == "groups/groups.wasm" => bank.groups_module().await.map(Cow::Owned),
@@ -126,7 +126,7 @@ async fn part(
     let bytes = bytes.ok_or_else(missing)?;
     let headers = [
         (header::CONTENT_TYPE, kind(&name)),
-        (header::CONTENT_SECURITY_POLICY, &app.door.policy),
+        (header::CONTENT_SECURITY_POLICY, &app.page_auth.policy),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
         (header::CACHE_CONTROL, "no-cache"),
@@ -134,7 +134,7 @@ async fn part(
     Ok((headers, bytes).into_response())
 }
 
-fn names_this_machine(headers: &HeaderMap) -> Result<(), ApiError> {
+fn require_loopback_host(headers: &HeaderMap) -> Result<(), ApiError> {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
     if ["127.0.0.1", "localhost", "[::1]"].contains(&name) {
@@ -151,20 +151,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_opens_the_door_once_and_for_a_minute() {
-        let door = PageAuth::new("127.0.0.1:1".parse().unwrap(), None);
+    fn login_code_is_single_use_and_expires() {
+        let auth = PageAuth::new("127.0.0.1:1".parse().unwrap(), None);
         let now = Instant::now();
         let hash = |code: &str| *blake3::hash(code.as_bytes()).as_bytes();
-        door.inside().codes = [(hash("a"), now + CODE_LASTS), (hash("b"), now)].into();
-        assert!(door.take("a", now + CODE_LASTS) && !door.take("a", now));
-        assert!(!door.take("b", now + CODE_LASTS) && !door.take("c", now));
+        auth.lock_sessions().codes = [(hash("a"), now + CODE_LIFETIME), (hash("b"), now)].into();
+        assert!(auth.redeem_code("a", now + CODE_LIFETIME) && !auth.redeem_code("a", now));
+        assert!(!auth.redeem_code("b", now + CODE_LIFETIME) && !auth.redeem_code("c", now));
     }
 
     #[test]
-    fn only_this_machines_names_lead_to_the_page() {
+    fn non_loopback_host_header_is_rejected() {
         let asked = |host: &'static str| {
             let headers = [(header::HOST, host.parse().unwrap())].into_iter().collect();
-            names_this_machine(&headers).is_ok()
+            require_loopback_host(&headers).is_ok()
         };
         assert!(["127.0.0.1:4000", "localhost", "[::1]:80"].into_iter().all(asked));
         assert!(!["example.org:4000", "127.0.0.1.example.org", ""].into_iter().any(asked));

@@ -22,7 +22,7 @@ use std::sync::{Arc, PoisonError};
 impl Driver for Routes<Arc<ApiState>> {
     fn read<A: Typed>(self, path: &str, what: &str, look: QueryHandler<(), A>) -> Self {
         self.get(path, what, async move |State(app): App, Path(named): PathParams| {
-            seen(&app.daemon, named, look, ()).await.map(Json)
+            run_query(&app.daemon, named, look, ()).await.map(Json)
         })
     }
 
@@ -31,14 +31,14 @@ impl Driver for Routes<Arc<ApiState>> {
             path,
             what,
             async move |State(app): App, Path(named): PathParams, Body(body): Body<B>| {
-                seen(&app.daemon, named, look, body).await.map(Json)
+                run_query(&app.daemon, named, look, body).await.map(Json)
             },
         )
     }
 
     fn act<A: Typed>(self, path: &str, what: &str, order: fn() -> Order<A>) -> Self {
         self.post(path, what, async move |State(app): App| {
-            carry_out(&app.daemon, order()).await.map(Json)
+            execute_order(&app.daemon, order()).await.map(Json)
         })
     }
 
@@ -52,8 +52,8 @@ impl Driver for Routes<Arc<ApiState>> {
             path,
             what,
             async move |State(app): App, Path(named): PathParams, Body(body): Body<B>| {
-                let order = seen(&app.daemon, named, order, body).await?;
-                carry_out(&app.daemon, order).await.map(Json)
+                let order = run_query(&app.daemon, named, order, body).await?;
+                execute_order(&app.daemon, order).await.map(Json)
             },
         )
     }
@@ -72,15 +72,15 @@ impl Driver for Routes<Arc<ApiState>> {
 type PathParams = Path<Vec<(String, String)>>;
 
 /// Runs a read-only handler against the engine on the daemon's task.
-async fn seen<B: Send + 'static, A: Send + 'static>(
+async fn run_query<B: Send + 'static, A: Send + 'static>(
     daemon: &Daemon,
-    mut named: Vec<(String, String)>,
-    look: QueryHandler<B, A>,
+    mut params: Vec<(String, String)>,
+    handler: QueryHandler<B, A>,
     body: B,
 ) -> Result<A, ApiError> {
-    let (now, (_, at)) = (daemon.clock().now_s(), named.pop().unwrap_or_default());
+    let (now, (_, at)) = (daemon.clock().now_s(), params.pop().unwrap_or_default());
     Ok(daemon
-        .ask(move |engine, shelf| look(&DeviceView { engine, shelf, now, at: &at }, body))
+        .ask(move |engine, shelf| handler(&DeviceView { engine, shelf, now, at: &at }, body))
         .await??)
 }
 
@@ -108,7 +108,7 @@ async fn request(
     let boxes = [app.identity.box_names(&addresses), app.daemon.uplinks.boxes()].concat();
     let near = boxes.first().map(BoxName::hint);
     let hints = nearby.chain(near).chain(addresses.iter().map(|address| address.to_string()));
-    let request = carry_out(&app.daemon, wallet::request(body, hints.collect())?).await?;
+    let request = execute_order(&app.daemon, wallet::request(body, hints.collect())?).await?;
     if let Some(invitation) = invitation {
         app.daemon.show(invitation, &request).await?;
     }
@@ -135,7 +135,7 @@ async fn pay(State(app): App, Body(body): Body<Pay>) -> Result<Json<Paid>, ApiEr
     let order = app.daemon.ask(move |engine, shelf| wallet::pay(engine, shelf, body, now));
     let (request, order) = order.await??;
     dial_hints(&app.daemon, &request).await;
-    let mut paid = carry_out(&app.daemon, order).await?;
+    let mut paid = execute_order(&app.daemon, order).await?;
     let id = paid.id.parse().map_err(ApiError::conflict)?;
     let nearby = app.daemon.pay_nearby(&request, id).await?;
     paid.search_s = nearby.then_some(SEARCH_S);
@@ -169,7 +169,7 @@ async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
 }
 
 /// Executes an order's engine commands and returns its result once they are durable.
-async fn carry_out<T: Send + 'static>(daemon: &Daemon, order: Order<T>) -> Result<T, ApiError> {
+async fn execute_order<T: Send + 'static>(daemon: &Daemon, order: Order<T>) -> Result<T, ApiError> {
     let (commands, tell) = order.split();
     let mut last = None;
     for command in commands {

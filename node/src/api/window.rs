@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_follow_on_one_another_and_all_is_all() {
+    fn cursor_yields_consecutive_pages() {
         let rows = |from: u8, to: u8| (from..to).map(|n| n.to_string()).collect::<Vec<_>>();
         let ask = |after: Option<&str>, limit| {
             let window = Pagination { after: after.map(str::to_owned), limit };

@@ -23,7 +23,7 @@ const BOX_BYTES_PER_DAY: u32 = 20_000_000;
 const CONNECT_EVERY_S: u32 = 30 * 60;
 /// Minimum interval between connections that only relay other people's payments, in seconds, so
 /// that each sends a batch.
-const CARRY_EVERY_S: u32 = 5 * 60;
+const RELAY_EVERY_S: u32 = 5 * 60;
 /// Estimated overhead of one relay connection, in bytes, including TLS and TCP/IP headers.
 const CONNECTION_BYTES: u32 = 8_000;
 /// How long the wallet counts as open after its last status request.
@@ -81,7 +81,7 @@ impl State {
     }
 
     /// Returns whether the uplink should stay open even when idle.
-    pub(super) fn holds(&self) -> bool {
+    pub(super) fn keeps_link_open(&self) -> bool {
         let was_seen = || self.wallet_seen.is_some_and(|at| at.elapsed() < WALLET_OPEN);
         !self.is_metered()
             || self.plan.stay_connected
@@ -116,8 +116,8 @@ pub(super) struct Schedule<'a> {
 }
 
 /// Snapshot of the engine state and user settings that drive the schedule.
-struct Reading {
-    holds: bool,
+struct ScheduleInputs {
+    keep_open: bool,
     demand: Option<UplinkDemand>,
     idle_since_ms: Option<u64>,
     sync_requests: u64,
@@ -130,21 +130,26 @@ impl<'a> Schedule<'a> {
 
     /// Sends any budget change to the engine and takes a snapshot. Returns `None` if the daemon has
     /// stopped.
-    async fn read(&mut self) -> Option<Reading> {
+    async fn read(&mut self) -> Option<ScheduleInputs> {
         let (state, now) = (self.connectivity.state(), self.daemon.clock().now_s());
         let is_box = self.daemon.is_box();
         let bytes_per_day = state.is_metered().then(|| state.plan.budget(is_box));
         if self.budget.replace(bytes_per_day) != Some(bytes_per_day) {
             self.daemon.control(Control::Budget { bytes_per_day }).await.ok()?;
         }
-        let (holds, sync_requests) = (is_box || state.holds(), state.sync_requests);
-        if holds {
-            return Some(Reading { holds, demand: None, idle_since_ms: None, sync_requests });
+        let (keep_open, sync_requests) = (is_box || state.keeps_link_open(), state.sync_requests);
+        if keep_open {
+            return Some(ScheduleInputs {
+                keep_open,
+                demand: None,
+                idle_since_ms: None,
+                sync_requests,
+            });
         }
         let query =
             self.daemon.ask(move |it, _| (it.uplink_demand(now), it.uplink_idle_since_ms()));
         let (demand, idle_since_ms) = query.await.ok()?;
-        Some(Reading { holds, demand, idle_since_ms, sync_requests })
+        Some(ScheduleInputs { keep_open, demand, idle_since_ms, sync_requests })
     }
 
     async fn pause(&self) {
@@ -155,13 +160,13 @@ impl<'a> Schedule<'a> {
     pub(super) async fn needed(&mut self) {
         while let Some(reading) = self.read().await {
             // `served` stays cleared until a connection completes, so failed attempts are retried.
-            let Some((at, requests)) = self.served.take().filter(|_| !reading.holds) else {
+            let Some((at, requests)) = self.served.take().filter(|_| !reading.keep_open) else {
                 return;
             };
             let since = self.daemon.clock().now_s().abs_diff(at);
             match reading.demand {
                 _ if since >= CONNECT_EVERY_S || requests != reading.sync_requests => return,
-                Some(UplinkDemand::Others) if since >= CARRY_EVERY_S => {
+                Some(UplinkDemand::Others) if since >= RELAY_EVERY_S => {
                     // Ignore the error: a stopped daemon needs no budget accounting.
                     let _ = self.daemon.control(Control::Charge { bytes: CONNECTION_BYTES }).await;
                     return;
@@ -177,7 +182,9 @@ impl<'a> Schedule<'a> {
 
     /// Waits until an open uplink is idle and should close.
     pub(super) async fn idle(&mut self) {
-        while let Some(Reading { demand, idle_since_ms, sync_requests, .. }) = self.read().await {
+        while let Some(ScheduleInputs { demand, idle_since_ms, sync_requests, .. }) =
+            self.read().await
+        {
             let now_ms = self.daemon.clock().now_ms();
             if let Some(since_ms) =
                 idle_since_ms.filter(|since| now_ms.abs_diff(*since) >= LINGER_MS)
@@ -232,7 +239,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn preferred_default_route_decides_whether_the_network_is_mobile() {
+    fn mobile_network_is_detected_from_default_route() {
         let routes = "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\n\
             wwan0\t00000000\t0100000A\t0003\t0\t0\t700\t00000000\t0\t0\t0\n\
             wlan0\t00000000\t0101A8C0\t0003\t0\t0\t600\t00000000\t0\t0\t0\n\
@@ -244,16 +251,16 @@ mod tests {
     }
 
     #[test]
-    fn metered_uplink_is_held_only_for_a_reason() {
+    fn metered_uplink_stays_open_only_when_required() {
         let closed = State { platform: Some((true, false)), ..State::default() };
-        assert!(!closed.holds());
+        assert!(!closed.keeps_link_open());
         // Polling by the page does not count if the platform reports that the wallet is off screen.
-        assert!(!State { wallet_seen: Some(Instant::now()), ..closed }.holds());
-        assert!(State { platform: Some((true, true)), ..closed }.holds());
-        assert!(State { platform: Some((false, false)), ..closed }.holds());
+        assert!(!State { wallet_seen: Some(Instant::now()), ..closed }.keeps_link_open());
+        assert!(State { platform: Some((true, true)), ..closed }.keeps_link_open());
+        assert!(State { platform: Some((false, false)), ..closed }.keeps_link_open());
         let plan = DataPlan { stay_connected: true, ..DataPlan::default() };
-        assert!(State { plan, ..closed }.holds());
+        assert!(State { plan, ..closed }.keeps_link_open());
         let plan = DataPlan { metered: Metered::No, ..DataPlan::default() };
-        assert!(State { plan, ..closed }.holds());
+        assert!(State { plan, ..closed }.keeps_link_open());
     }
 }

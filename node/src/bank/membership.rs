@@ -267,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_of_format_1_opens_whole() {
+    fn format_1_file_loads_without_loss() {
         let enrolment =
             json!({ "origin": "https://a", "joined": true, "invitation": Invitation::default() });
         let file = json!({

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_offset_does_not_outlive_a_clock_change_between_runs() {
+    fn clock_change_between_runs_invalidates_offset() {
         let setting = |boot: &str, booted_at_s, wall_s| Setting {
             boot_id: Some(boot.to_owned()),
             booted_at_s,
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn sleep_adds_up_but_drift_does_not() {
+    fn short_sleeps_accumulate_but_drift_is_ignored() {
         let mut last = Reading { slept_s: 0, booted_at_s: 0 };
         let jumps = [(30, 20), (60, 40), (60, 60), (60, -3_600)]
             .map(|(slept_s, booted_at_s)| last.advance(Reading { slept_s, booted_at_s }));

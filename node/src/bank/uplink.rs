@@ -21,11 +21,11 @@ const METERED_RETRY_MAX: Duration = Duration::from_secs(120);
 /// Controls the task of one link. Dropping it closes the link.
 pub(super) struct Uplink {
     control: watch::Sender<()>,
-    rest: Arc<Rest>,
+    status: Arc<LinkStatus>,
 }
 
 #[derive(Default)]
-struct Rest {
+struct LinkStatus {
     is_resting: AtomicBool,
     /// Set during the first connection after an idle close, until it ends or fails.
     is_waking: AtomicBool,
@@ -42,20 +42,20 @@ impl Uplink {
     ) -> Self {
         let ((control, signal), rest) = (watch::channel(()), Arc::default());
         tokio::spawn(run(daemon, membership, connectivity, remote, signal, Arc::clone(&rest)));
-        Self { control, rest }
+        Self { control, status: rest }
     }
 
     /// Whether the link is closed to save data, and not because of a failure.
     pub(super) fn is_resting(&self) -> bool {
-        self.rest.is_resting.load(Ordering::Relaxed)
+        self.status.is_resting.load(Ordering::Relaxed)
     }
 
     pub(super) fn is_waking(&self) -> bool {
-        self.rest.is_waking.load(Ordering::Relaxed)
+        self.status.is_waking.load(Ordering::Relaxed)
     }
 
     pub(super) fn is_active(&self) -> bool {
-        self.rest.is_active.load(Ordering::Relaxed)
+        self.status.is_active.load(Ordering::Relaxed)
     }
 
     /// Abandons the current connection or backoff, and connects at once if the link is needed.
@@ -70,7 +70,7 @@ async fn run(
     connectivity: Arc<Connectivity>,
     remote: Remote,
     mut signal: watch::Receiver<()>,
-    rest: Arc<Rest>,
+    status: Arc<LinkStatus>,
 ) {
     let client = match &remote {
         Remote::Bank => membership.client.clone(),
@@ -86,8 +86,8 @@ async fn run(
                 () = async { while signal.changed().await.is_ok() {} } => return,
             }
         }
-        rest.is_waking.store(rest.is_resting.swap(false, Ordering::Relaxed), Ordering::Relaxed);
-        rest.is_active.store(true, Ordering::Relaxed);
+        status.is_waking.store(status.is_resting.swap(false, Ordering::Relaxed), Ordering::Relaxed);
+        status.is_active.store(true, Ordering::Relaxed);
         // Use a clone of the receiver, so that the same signal also ends the backoff below.
         let mut interrupt = signal.clone();
         let open = async {
@@ -113,8 +113,8 @@ async fn run(
                     };
                     daemon.run_uplink(Box::pin(socket.take_until(end)), remote.clone()).await;
                     if schedule.as_ref().is_some_and(Schedule::is_resting) {
-                        rest.is_resting.store(true, Ordering::Relaxed);
-                        rest.is_active.store(false, Ordering::Relaxed);
+                        status.is_resting.store(true, Ordering::Relaxed);
+                        status.is_active.store(false, Ordering::Relaxed);
                         retry = RETRY_MIN;
                         continue;
                     }
@@ -129,12 +129,12 @@ async fn run(
                 }
             },
         }
-        rest.is_waking.store(false, Ordering::Relaxed);
-        rest.is_active.store(false, Ordering::Relaxed);
+        status.is_waking.store(false, Ordering::Relaxed);
+        status.is_active.store(false, Ordering::Relaxed);
         retry = match timeout(retry, signal.changed()).await {
             Ok(Ok(())) => RETRY_MIN,
             Ok(Err(_dropped)) => return,
-            Err(_elapsed) if connectivity.state().holds() => (retry * 2).min(RETRY_MAX),
+            Err(_elapsed) if connectivity.state().keeps_link_open() => (retry * 2).min(RETRY_MAX),
             Err(_elapsed) => (retry * 2).min(METERED_RETRY_MAX),
         };
     }

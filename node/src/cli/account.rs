@@ -18,40 +18,40 @@ use ureq::http::Response;
 use ureq::{Agent, Body};
 
 /// Maximum number of transactions in the text output. The JSON output includes all.
-const SHOWN: usize = 20;
+const LINES_SHOWN_MAX: usize = 20;
 /// Maximum width of a text column, in characters, so that a line fits in a terminal.
-const WHO_MAX: usize = 34;
+const COLUMN_WIDTH_MAX: usize = 34;
 /// Maximum length, in characters, of any other text from the server that is printed.
 pub(super) const TEXT_MAX: usize = 500;
 /// Timeout for a request to the bank.
-const PATIENCE: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn account(home: &Home, bank: Option<&str>) -> Result<Report, Failure> {
     let unknown =
         || Failure::usage(anyhow!("name your bank, as in `hundi account pay.example.org`"));
     let origin = match bank {
-        Some(bank) => address(bank)?,
+        Some(bank) => parse_bank_origin(bank)?,
         None => Membership::origin(home)?.ok_or_else(unknown)?,
     };
     let (keys, network) = (device::keys(home)?, home.network()?.id());
     let agent = agent(&origin);
-    let told: Bank = answer(&origin, agent.get(format!("{origin}/v1/bank")).call())?;
-    if told.bank != keys.author.bank.0 {
-        let name = plain(&told.name, TEXT_MAX);
+    let bank_info: Bank = parse_response(&origin, agent.get(format!("{origin}/v1/bank")).call())?;
+    if bank_info.bank != keys.author.bank.0 {
+        let name = sanitise(&bank_info.name, TEXT_MAX);
         let other = format!("{name} at {origin} is not the bank of this device");
         return Err(Failure::usage(anyhow!(other)));
     }
     // Sign with the bank's time, because the local clock may be wrong.
-    let at = told.now_ms / 1_000;
+    let at = bank_info.now_ms / 1_000;
     let question = Enrolment::new(origin.clone()).sign_query(network, &keys, at, None);
     let asked = agent.post(format!("{origin}/v1/account")).send_json(&question);
-    let account: Account = answer(&origin, asked)?;
+    let account: Account = parse_response(&origin, asked)?;
     Ok(Report::answered(render(&account, at)?, &account))
 }
 
 /// Extracts the bank's origin from pasted text: an origin, the URL of any of its pages, or a bare
 /// host name.
-pub(super) fn address(text: &str) -> Result<String, Failure> {
+pub(super) fn parse_bank_origin(text: &str) -> Result<String, Failure> {
     let text = pasted(text);
     let (scheme, rest) = text.split_once("://").unwrap_or(("https", text));
     let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
@@ -64,14 +64,14 @@ pub(super) fn address(text: &str) -> Result<String, Failure> {
 
 fn agent(origin: &str) -> Agent {
     let config = Agent::config_builder().http_status_as_error(false);
-    let config = config.timeout_global(Some(PATIENCE));
+    let config = config.timeout_global(Some(REQUEST_TIMEOUT));
     // Bypass proxies for a bank on localhost, which they cannot reach.
     let host = origin.split_once("://").map_or(origin, |(_, host)| host);
     let is_here = ["localhost", "127.", "[::1]"].iter().any(|it| host.starts_with(it));
     if is_here { config.proxy(None).build().into() } else { config.build().into() }
 }
 
-fn answer<T: DeserializeOwned>(
+fn parse_response<T: DeserializeOwned>(
     origin: &str,
     answered: Result<Response<Body>, ureq::Error>,
 ) -> Result<T, Failure> {
@@ -84,13 +84,16 @@ fn answer<T: DeserializeOwned>(
         answered.body_mut().read_json().with_context(silent).map_err(Failure::lacks)?;
     // Include the origin in the error: the signature covers it, so a wrong address causes a
     // rejection.
-    Err(Failure::refused(anyhow!("{} (requested from {origin})", plain(&refused.detail, TEXT_MAX))))
+    Err(Failure::refused(anyhow!(
+        "{} (requested from {origin})",
+        sanitise(&refused.detail, TEXT_MAX)
+    )))
 }
 
 /// Removes control characters and truncates untrusted text for terminal output. A mistyped address
 /// may reach a hostile server.
-pub(super) fn plain(text: &str, letters: usize) -> String {
-    text.chars().filter(|it| !it.is_control()).take(letters).collect()
+pub(super) fn sanitise(text: &str, characters_max: usize) -> String {
+    text.chars().filter(|it| !it.is_control()).take(characters_max).collect()
 }
 
 /// Formats the account as text. `now` is the bank's time, in Unix seconds.
@@ -98,13 +101,14 @@ fn render(account: &Account, now: u64) -> Result<String, Failure> {
     let currency = parse_currency(&account.currency).map_err(Failure::lacks)?;
     let reserved = account.devices.iter().map(|it| it.reserved_minor);
     let reserved = reserved.fold(0, u64::saturating_add);
-    let (name, balance) = (plain(&account.name, TEXT_MAX), show(account.balance_minor, currency));
+    let (name, balance) =
+        (sanitise(&account.name, TEXT_MAX), show(account.balance_minor, currency));
     let mut shown = format!("{name} holds {balance}");
     if reserved > 0 {
         shown += &format!(", and {} is set aside for your devices", show(reserved, currency));
     }
     shown.push('\n');
-    for line in account.lines.iter().take(SHOWN) {
+    for line in account.lines.iter().take(LINES_SHOWN_MAX) {
         let Line { at, what, change_minor, counterparty, name, .. } = line;
         let sign = if *change_minor < 0 { '-' } else { '+' };
         let sum = format!("{sign}{}", show(change_minor.unsigned_abs(), currency));
@@ -114,12 +118,12 @@ fn render(account: &Account, now: u64) -> Result<String, Failure> {
             "counter" => "online",
             other => other,
         };
-        let (what, who) = (plain(what, WHO_MAX), plain(who, WHO_MAX));
+        let (what, who) = (sanitise(what, COLUMN_WIDTH_MAX), sanitise(who, COLUMN_WIDTH_MAX));
         let ago = in_words(now.saturating_sub(*at));
         shown += format!("{sum:>16}  {what:<8} {ago} ago  {who}").trim_end();
         shown.push('\n');
     }
-    if let Some(more @ 1..) = account.lines.len().checked_sub(SHOWN) {
+    if let Some(more @ 1..) = account.lines.len().checked_sub(LINES_SHOWN_MAX) {
         shown += &format!("and {more} earlier transactions: see your statement\n");
     }
     Ok(shown)
@@ -128,10 +132,10 @@ fn render(account: &Account, now: u64) -> Result<String, Failure> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use super::{Account, Line, address, render};
+    use super::{Account, Line, parse_bank_origin, render};
 
     #[test]
-    fn whatever_a_bank_says_stays_text_and_fits() {
+    fn account_output_is_sanitised_and_truncated() {
         let line = Line {
             at: 0,
             what: "counter".to_owned(),
@@ -164,21 +168,25 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_taken_as_people_copy_it() {
+    fn pasted_bank_address_normalises_to_origin() {
         for text in [
             "https://pay.example.org",
             " https://Pay.example.org/counter#/me\n",
             "pay.example.org",
             "https://pay.example.org:443/#HUNDI:1",
         ] {
-            assert_eq!(address(text).ok().as_deref(), Some("https://pay.example.org"), "{text:?}");
+            assert_eq!(
+                parse_bank_origin(text).ok().as_deref(),
+                Some("https://pay.example.org"),
+                "{text:?}"
+            );
         }
         assert_eq!(
-            address("http://127.0.0.1:8080/").ok().as_deref(),
+            parse_bank_origin("http://127.0.0.1:8080/").ok().as_deref(),
             Some("http://127.0.0.1:8080")
         );
         for text in ["", "ftp://pay.example.org", "my bank"] {
-            assert_eq!(address(text).ok(), None, "{text:?}");
+            assert_eq!(parse_bank_origin(text).ok(), None, "{text:?}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The `join` command: enrols this device with a bank's invitation link.
 
-use super::account::{TEXT_MAX, address, plain};
+use super::account::{TEXT_MAX, parse_bank_origin, sanitise};
 use anyhow::anyhow;
 use hundi_api::Problem;
 use hundi_api::mesh::Status;
@@ -31,7 +31,10 @@ fn parse_link(link: &str) -> Result<(String, Option<Invitation>), Failure> {
     let secret = secret.and_then(|rest| rest.split(|it: char| !it.is_ascii_alphanumeric()).next());
     let incomplete =
         |_| Failure::usage(anyhow!("the invitation is incomplete: copy the whole link"));
-    Ok((address(&link)?, secret.map(enrolment::parse_invitation).transpose().map_err(incomplete)?))
+    Ok((
+        parse_bank_origin(&link)?,
+        secret.map(enrolment::parse_invitation).transpose().map_err(incomplete)?,
+    ))
 }
 
 async fn enrol(
@@ -67,14 +70,14 @@ async fn enrol(
     };
     joined.map_err(failure)?;
     let digits = membership.digits();
-    let mut text = format!("joined {}\n", plain(&bank.name, TEXT_MAX));
+    let mut text = format!("joined {}\n", sanitise(&bank.name, TEXT_MAX));
     text.extend(digits.iter().map(|digits| format!("Read these digits to your bank: {digits}\n")));
     text += "Start the device with `hundi run`, and open the wallet with `hundi page`.\n";
     Ok(Report::new(text, json!({ "author": author, "bank": bank.bank, "digits": digits })))
 }
 
 pub(super) fn failure(problem: Problem) -> Failure {
-    let error = anyhow!(plain(&problem.detail, TEXT_MAX));
+    let error = anyhow!(sanitise(&problem.detail, TEXT_MAX));
     match problem.code.as_deref() {
         Some(UNREACHABLE) => Failure::lacks(error),
         _ => Failure::refused(error),
@@ -84,7 +87,7 @@ pub(super) fn failure(problem: Problem) -> Failure {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_secret_alone_is_not_an_address() {
+    fn invitation_secret_without_host_is_rejected() {
         for text in ["AXHKAXHKAXHKAXHKAXHKAXHKAA", "#join=AXHKAXHKAXHKAXHKAXHKAXHKAA", ""] {
             assert!(super::parse_link(text).is_err(), "{text}");
         }

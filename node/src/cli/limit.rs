@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// How long to wait for the bank's decision. A reachable bank responds immediately.
 const WAIT: Duration = Duration::from_secs(3);
-const PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Failure> {
     let balance: Balance = client.get("/v1/balance")?;
@@ -31,7 +31,10 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
         return Ok(Report::answered(shown, &balance));
     };
     if balance.ended {
-        return Ok(Report { exit: EXIT_REFUSED, ..Report::answered(until(&balance), &balance) });
+        return Ok(Report {
+            exit: EXIT_REFUSED,
+            ..Report::answered(describe_expiry(&balance), &balance)
+        });
     }
     let limit_minor = parse(amount, currency)?;
     let asked: Signed = client.post("/v1/limit", &Limit { limit_minor })?;
@@ -41,7 +44,7 @@ pub(super) fn limit(client: &Client, amount: Option<&str>) -> Result<Report, Fai
         let balance: Balance = client.get("/v1/balance")?;
         let waits = request.state == "signed" || balance.asked_minor.is_some();
         if waits && Instant::now() < until {
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
             continue;
         }
         if let Some(reason) = &request.reason {
@@ -64,7 +67,7 @@ fn render(balance: &Balance, currency: Currency) -> String {
         let left = show(balance.left_minor, currency);
         format!("you can pay {left} in total, and up to {one} in one payment\n")
     };
-    shown += &until(balance);
+    shown += &describe_expiry(balance);
     if let Some(asked) = balance.asked_minor {
         let asked = show(asked, currency);
         shown += &format!(
@@ -76,7 +79,7 @@ fn render(balance: &Balance, currency: Currency) -> String {
 }
 
 /// Describes when the offline limit expires, or what to do if there is none.
-pub(super) fn until(balance: &Balance) -> String {
+pub(super) fn describe_expiry(balance: &Balance) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     match balance.expiry.map(|expiry| expiry.saturating_sub(now)) {
         None if balance.barred => {

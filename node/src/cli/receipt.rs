@@ -1,6 +1,6 @@
 //! The `receipt` command: shows the bank's receipt for an online payment, or accepts a payer's.
 
-use super::account::{TEXT_MAX, plain};
+use super::account::{TEXT_MAX, sanitise};
 use anyhow::{Context, anyhow};
 use hundi_api::Done;
 use hundi_api::codes::{Code, ReceiptCode, VerifiedReceipt};
@@ -37,7 +37,7 @@ fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     let picture = qr::for_reader(&receipt.code, client.dir());
     let picture =
         picture.map_err(|error| Failure::lacks(anyhow!("cannot make a QR code: {error}")))?;
-    Ok(Report::answered(format!("{picture}\n{}\n", plain(&receipt.code, usize::MAX)), &receipt))
+    Ok(Report::answered(format!("{picture}\n{}\n", sanitise(&receipt.code, usize::MAX)), &receipt))
 }
 
 fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report, Failure> {
@@ -77,7 +77,7 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
 
 fn summary(receipt: &VerifiedReceipt) -> Result<String, Failure> {
     let currency = money::parse_currency(&receipt.currency).map_err(Failure::lacks)?;
-    let payer = receipt.name.as_ref().map(|name| format!(" from {}", plain(name, TEXT_MAX)));
+    let payer = receipt.name.as_ref().map(|name| format!(" from {}", sanitise(name, TEXT_MAX)));
     let (amount, age) =
         (money::show(receipt.amount_minor, currency), duration::in_words(receipt.age_s));
     Ok(format!("{amount}{}, {age} ago", payer.unwrap_or_default()))

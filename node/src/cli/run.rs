@@ -77,12 +77,12 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let listener = open_api(args.api, membership.as_ref().and_then(Membership::page_port)).await?;
     let address = listener.local_addr().context("local API").map_err(Failure::lacks)?;
     let phones = match near {
-        Some(address) => Some(open_for_phones(address).await?),
+        Some(address) => Some(bind_phone_listener(address).await?),
         None => None,
     };
     let clock = membership.as_ref().map(Membership::clock).unwrap_or_default();
     let started = Daemon::start_on(config, Platform { clock, ..Platform::default() }).await;
-    let (daemon, _unheard, task) = started.map_err(start_failure)?;
+    let (daemon, _listener, task) = started.map_err(start_failure)?;
     if let Some(name) = village {
         daemon.join_village(name).await.map_err(Failure::lacks)?;
     }
@@ -126,7 +126,7 @@ async fn open_api(address: SocketAddr, page_port: Option<u16>) -> Result<TcpList
     listener.with_context(advice).map_err(Failure::lacks)
 }
 
-async fn open_for_phones(address: SocketAddr) -> Result<TcpListener, Failure> {
+async fn bind_phone_listener(address: SocketAddr) -> Result<TcpListener, Failure> {
     if address.port() != near::PORT {
         tracing::warn!("phones connect to port {}: forward it to {address}", near::PORT);
     }

@@ -1,6 +1,6 @@
 //! The `box` command: shows village box status and generates the setup poster for phones.
 
-use super::account::address;
+use super::account::parse_bank_origin;
 use anyhow::anyhow;
 use hundi_api::mesh::Status;
 use hundi_ledger::id::AuthorId;
@@ -13,7 +13,7 @@ use hundi_node::qr;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
-const PAPER: &str = include_str!("box.html");
+const POSTER_TEMPLATE: &str = include_str!("box.html");
 /// Minimum length of a WPA password, in characters.
 const PASSWORD_MIN: usize = 8;
 
@@ -75,7 +75,7 @@ pub(super) fn execute(client: &Client, args: &BoxArgs) -> Result<Report, Failure
                 format!("use --address to choose where phones reach this box. Available: {has}");
             return Err(Failure::usage(anyhow!(which)));
         };
-        write_paper(file, &name.parse().map_err(Failure::lacks)?, args)?;
+        write_poster(file, &name.parse().map_err(Failure::lacks)?, args)?;
         shown += &format!("{}: print it, and hang it where people pay\n", file.display());
     }
     let json = json!({
@@ -84,7 +84,7 @@ pub(super) fn execute(client: &Client, args: &BoxArgs) -> Result<Report, Failure
     Ok(Report::new(shown, json))
 }
 
-fn write_paper(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failure> {
+fn write_poster(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failure> {
     let [wifi, password, bank] =
         [&args.wifi, &args.password, &args.bank].map(|it| it.as_deref().unwrap_or_default());
     if (1..PASSWORD_MIN).contains(&password.len()) {
@@ -96,7 +96,7 @@ fn write_paper(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failur
             "the poster is an HTML file: name it box.html, and print it from a browser"
         )));
     }
-    let origin = address(bank)?;
+    let origin = parse_bank_origin(bank)?;
     let url = format!("{origin}/?{}", name.hint());
     let code = |text: &str| {
         qr::for_paper(text).map_err(|_| Failure::usage(anyhow!("the Wi-Fi name is too long")))
@@ -112,7 +112,7 @@ fn write_paper(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failur
         ("{url}", escape(&url)),
         ("{code}", code(&url)?),
     ];
-    replace_private(file, fill(PAPER, &marks).as_bytes()).map_err(Failure::lacks)
+    replace_private(file, fill(POSTER_TEMPLATE, &marks).as_bytes()).map_err(Failure::lacks)
 }
 
 /// Returns the `WIFI:` QR code payload that lets a phone's camera join a network.
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wifi_may_have_any_name() {
+    fn wifi_code_escapes_special_characters() {
         assert_eq!(wifi_code("गाँव", ""), "WIFI:T:nopass;S:गाँव;;");
         assert_eq!(wifi_code("Ravi;s", r"a:b\c"), r"WIFI:T:WPA;S:Ravi\;s;P:a\:b\\c;;");
     }

@@ -1,6 +1,6 @@
 //! Wallet commands: `request`, `pay`, `refund`, `close`, `balance` and `history`.
 
-use super::limit::until;
+use super::limit::describe_expiry;
 use hundi_api::Done;
 use hundi_api::wallet::{
     self, Balance, History, Link, NewPaymentRequest, Paid, Pay, Payment, Refund, Request, Signed,
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 const WAIT: Duration = Duration::from_secs(2);
 
 /// Period in which an identical refund is treated as an accidental retry and rejected.
-const SAME_REFUND: Duration = Duration::from_secs(600);
+const DUPLICATE_REFUND_WINDOW: Duration = Duration::from_secs(600);
 
 /// Prefix of a payment request's hint that the payee is reachable over Bluetooth.
 const BLE_HINT: &str = "ble:";
@@ -75,7 +75,7 @@ pub(super) fn pay(
     amount: Option<&str>,
     wait: Option<Duration>,
 ) -> Result<Report, Failure> {
-    let (currency, nearby) = read(client, uri)?;
+    let (currency, nearby) = inspect_request(client, uri)?;
     let typed = amount.map(|amount| parse(amount, currency)).transpose()?;
     let pay = Pay { uri: uri.to_owned(), amount_minor: typed, ..Pay::default() };
     let paid: Paid = client.post("/v1/payments", &pay)?;
@@ -111,7 +111,7 @@ pub(super) fn pay(
 /// Returns a payment request's currency, and whether its payee is reachable over Bluetooth. Web
 /// wallet links and other pasted forms are decoded by the daemon, because that requires the network
 /// ID.
-fn read(client: &Client, uri: &str) -> Result<(Currency, bool), Failure> {
+fn inspect_request(client: &Client, uri: &str) -> Result<(Currency, bool), Failure> {
     match PaymentRequest::parse(uri) {
         Ok(request) => {
             let nearby = request.hints.iter().any(|hint| hint.starts_with(BLE_HINT));
@@ -156,7 +156,7 @@ pub(super) fn refund(
         // A user who saw no response may repeat the command, so reject a recent identical refund.
         let history: History = client.get("/v1/history")?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let since = now.saturating_sub(SAME_REFUND).as_secs();
+        let since = now.saturating_sub(DUPLICATE_REFUND_WINDOW).as_secs();
         let is_same = |it: &Payment| {
             (it.kind == "refund" && it.direction == "out" && it.time >= since)
                 && it.counterparty == original.counterparty
@@ -214,7 +214,7 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
     let shown = rows.map(|(name, minor)| {
         format!("{name:<24}{:>16} {currency}\n", money::show_number(minor, currency))
     });
-    Ok(Report::answered(shown.concat() + &until(&balance), &balance))
+    Ok(Report::answered(shown.concat() + &describe_expiry(&balance), &balance))
 }
 
 pub(super) fn history(client: &Client) -> Result<Report, Failure> {

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, watch};
 pub const SEARCH_S: u64 = 30;
 /// Capacity of the Bluetooth command queue. Commands come from user actions and are handled
 /// immediately, so it can be small.
-const ASKS_MAX: usize = 64;
+const COMMANDS_MAX: usize = 64;
 
 /// Bluetooth configuration of a daemon.
 #[derive(Clone, Debug, Default)]
@@ -83,7 +83,7 @@ impl Invitation {
 
 /// How long advertising continues after a request is paid, in seconds, in case the payer has not
 /// received the receipt.
-const ANSWERED_S: u32 = 60;
+const GRACE_PERIOD_S: u32 = 60;
 
 /// The Bluetooth session being advertised for a payment request.
 #[derive(Clone, Debug)]
@@ -97,9 +97,9 @@ pub(super) struct AdvertisedSession {
 impl AdvertisedSession {
     /// Returns whether to keep advertising at `now` (Unix seconds). Once the request no longer
     /// awaits payment (`awaited` is false), the expiry is capped to one grace period.
-    pub(super) fn stays(&mut self, awaited: bool, now: u32) -> bool {
+    pub(super) fn keep_advertising(&mut self, awaited: bool, now: u32) -> bool {
         if !awaited {
-            self.expires = self.expires.min(now.saturating_add(ANSWERED_S));
+            self.expires = self.expires.min(now.saturating_add(GRACE_PERIOD_S));
         }
         now <= self.expires
     }
@@ -121,9 +121,9 @@ pub(super) struct SyncSummary {
 }
 
 /// Channels to the Bluetooth task, and the adapter state published to the daemon.
-pub(super) struct Tasks {
-    pub(super) asks: mpsc::Sender<BleCommand>,
-    pub(super) holding: watch::Sender<SyncSummary>,
+pub(super) struct BleChannels {
+    pub(super) commands: mpsc::Sender<BleCommand>,
+    pub(super) summary: watch::Sender<SyncSummary>,
     pub(super) adapter: watch::Sender<Adapter>,
 }
 
@@ -132,22 +132,26 @@ pub(super) fn start(
     network: &[u8],
     wanted: Bluetooth,
     radio: Option<ble::hosted::Host>,
-) -> Result<(ble::Handle, ble::Events, Tasks), ble::StartError> {
+) -> Result<(ble::Handle, ble::Events, BleChannels), ble::StartError> {
     let mut config = ble::Config::new(network);
     (config.adapter, config.channels) = (wanted.adapter, !wanted.gatt_only);
     let (handle, events) = match radio {
         Some(host) => ble::hosted::start(config, &host)?,
         None => ble::start(config)?,
     };
-    let (asks, inbox) = mpsc::channel(ASKS_MAX);
-    let (holding, holds) = watch::channel(SyncSummary::default());
-    tokio::spawn(ask(handle.clone(), inbox, holds));
-    Ok((handle, events, Tasks { asks, holding, adapter: watch::Sender::new(Adapter::Starting) }))
+    let (commands, inbox) = mpsc::channel(COMMANDS_MAX);
+    let (summary, summaries) = watch::channel(SyncSummary::default());
+    tokio::spawn(forward_commands(handle.clone(), inbox, summaries));
+    Ok((
+        handle,
+        events,
+        BleChannels { commands, summary, adapter: watch::Sender::new(Adapter::Starting) },
+    ))
 }
 
 /// Forwards commands and summary changes to the transport until the daemon exits, then stops the
 /// transport.
-async fn ask(
+async fn forward_commands(
     handle: ble::Handle,
     mut asks: mpsc::Receiver<BleCommand>,
     mut holds: watch::Receiver<SyncSummary>,
@@ -189,24 +193,31 @@ mod tests {
     }
 
     #[test]
-    fn a_session_leaves_the_air_when_it_expires_or_a_minute_after_it_was_answered() {
+    fn advertising_stops_at_expiry_or_after_grace_period() {
         let shown = |expires| AdvertisedSession {
             invitation: Invitation::new(&on()).unwrap(),
             request: RequestId([1; 8]),
             expires,
         };
         let mut open = shown(1_000);
-        assert!(open.stays(true, 999) && open.stays(true, 1_000) && !open.stays(true, 1_001));
+        assert!(
+            open.keep_advertising(true, 999)
+                && open.keep_advertising(true, 1_000)
+                && !open.keep_advertising(true, 1_001)
+        );
         let mut answered = shown(1_000);
-        assert!(answered.stays(false, 100) && answered.stays(false, 160));
-        assert!(!answered.stays(false, 161), "asking again does not make it longer");
+        assert!(answered.keep_advertising(false, 100) && answered.keep_advertising(false, 160));
+        assert!(!answered.keep_advertising(false, 161), "asking again does not make it longer");
         let mut late = shown(1_000);
-        assert!(late.stays(false, 990) && !late.stays(false, 1_001), "nor than the request");
-        assert!(shown(u32::MAX).stays(false, u32::MAX), "no time overflows");
+        assert!(
+            late.keep_advertising(false, 990) && !late.keep_advertising(false, 1_001),
+            "nor than the request"
+        );
+        assert!(shown(u32::MAX).keep_advertising(false, u32::MAX), "no time overflows");
     }
 
     #[test]
-    fn every_session_is_another_and_none_is_without_an_adapter() {
+    fn sessions_are_unique_and_require_adapter() {
         let [one, other] = [(); 2].map(|()| Invitation::new(&on()).unwrap().session);
         assert!(one.uuid != other.uuid && one.key != other.key);
         assert_eq!(one.psm, Some(129));

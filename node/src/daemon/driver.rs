@@ -4,7 +4,7 @@
 mod bluetooth;
 mod verify;
 
-use super::bluetooth::{AdvertisedSession, BleCommand, Tasks};
+use super::bluetooth::{AdvertisedSession, BleChannels, BleCommand};
 use super::gossip::{self, Gossip};
 use super::links::{Carrier, Links, Peer, Transports};
 use super::persist::{self, Batch, Report};
@@ -41,18 +41,18 @@ const GOSSIP_WAITING_MAX: usize = 4096;
 
 /// Number of peers from other hundi networks that are remembered, to help diagnose a node without
 /// peers.
-const STRANGERS_MAX: usize = 8;
+const FOREIGN_PEERS_MAX: usize = 8;
 /// Maximum number of queued events handled as one batch. Batches of a few dozen halve signature
 /// verification time, and this cap delays store reports by only a few milliseconds.
-const EVENTS_AT_ONCE: usize = 128;
+const EVENT_BATCH_MAX: usize = 128;
 
 /// Interval between free-space checks while the disk is full.
-const ROOM_EVERY: Duration = Duration::from_secs(1);
+const DISK_FULL_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a successful free-space check is cached.
-const ROOM_LASTS: Duration = Duration::from_millis(10);
+const FREE_SPACE_CACHE_TIME: Duration = Duration::from_millis(10);
 /// Pseudo-link ID for messages scanned from QR codes. No transport uses it.
-const BY_CODE: LinkId = LinkId(u64::MAX);
+const SCANNED_LINK: LinkId = LinkId(u64::MAX);
 
 /// A read-only query on the engine, which returns a callback that delivers its result.
 pub(super) type EngineQuery = Box<dyn FnOnce(&Engine, &dyn Shelf) -> DeferredReply + Send>;
@@ -63,13 +63,13 @@ pub(super) type DeferredReply = Box<dyn FnOnce() + Send>;
 pub(super) enum Request {
     Command { command: Box<Command>, reply: oneshot::Sender<Answer> },
     Control(Control),
-    Ask(EngineQuery),
+    Query(EngineQuery),
     Items { reply: oneshot::Sender<Vec<Vec<u8>>> },
     Peers { reply: oneshot::Sender<Vec<Peer>> },
-    Strangers { reply: oneshot::Sender<Vec<SocketAddr>> },
+    ForeignPeers { reply: oneshot::Sender<Vec<SocketAddr>> },
     Listening { reply: oneshot::Sender<Vec<SocketAddr>> },
-    Hear { messages: Vec<Vec<u8>>, reply: oneshot::Sender<()> },
-    Show(AdvertisedSession),
+    Scanned { messages: Vec<Vec<u8>>, reply: oneshot::Sender<()> },
+    Advertise(AdvertisedSession),
     PayNearby { session: Session, id: Hash, reply: oneshot::Sender<bool> },
     Stop(oneshot::Sender<Infallible>),
 }
@@ -80,8 +80,8 @@ enum Action {
     Publish(Vec<u8>),
     Validate(u64, Acceptance),
     Answer(u64, Answer),
-    Tell(DeferredReply),
-    Nearby(BleCommand),
+    Reply(DeferredReply),
+    Bluetooth(BleCommand),
     Event(Event, Option<Vec<u8>>),
 }
 
@@ -99,7 +99,7 @@ pub(super) struct Driver {
     overlay: Overlay,
     store: Arc<Store>,
     free_bytes_min: u64,
-    had_room_at: Option<Instant>,
+    had_free_space_at: Option<Instant>,
     links: Links,
     pub(super) uplinks: Uplinks,
     pub(super) counters: Arc<Counters>,
@@ -109,24 +109,24 @@ pub(super) struct Driver {
     gossip: mpsc::Sender<Gossip>,
     batches: mpsc::Sender<Batch>,
     reports: mpsc::Receiver<Report>,
-    heard: mpsc::Sender<DaemonEvent>,
+    event_sender: mpsc::Sender<DaemonEvent>,
     missed: Arc<AtomicBool>,
     /// Number of the last write batch requested by the engine.
-    asked: u64,
+    requested: u64,
     /// Number of the last write batch that is durable.
     durable: u64,
     /// Deferred actions in order, each with the number of the write batch that must be durable
     /// first.
-    held: VecDeque<(u64, Action)>,
+    deferred: VecDeque<(u64, Action)>,
     answers: HashMap<u64, oneshot::Sender<Answer>>,
     commands: u64,
     waiting: HashMap<u64, libp2p::MessageId>,
     gossip_handles: u64,
     listening: Vec<SocketAddr>,
     /// Addresses of peers from other hundi networks, newest last.
-    strangers: VecDeque<SocketAddr>,
+    foreign_peers: VecDeque<SocketAddr>,
     wake_at: Option<Instant>,
-    air: Option<BluetoothState>,
+    ble_state: Option<BluetoothState>,
     /// Set if a store read failed while the engine was handling an input.
     unreadable: Option<ReadError>,
     /// Set by a stop request. Dropping it tells the caller that the driver has exited.
@@ -139,8 +139,8 @@ impl Driver {
         store: Arc<Store>,
         free_bytes_min: u64,
         transports: Transports,
-        air: Option<Tasks>,
-        heard: mpsc::Sender<DaemonEvent>,
+        ble_channels: Option<BleChannels>,
+        event_sender: mpsc::Sender<DaemonEvent>,
         missed: Arc<AtomicBool>,
     ) -> Self {
         let (batches, reports) = persist::start(Arc::clone(&store));
@@ -150,7 +150,7 @@ impl Driver {
             overlay: Overlay::new(Arc::clone(&store)),
             store,
             free_bytes_min,
-            had_room_at: None,
+            had_free_space_at: None,
             links: Links::new(transports),
             uplinks: Uplinks::default(),
             counters: Arc::default(),
@@ -159,19 +159,19 @@ impl Driver {
             gossip,
             batches,
             reports,
-            heard,
+            event_sender,
             missed,
-            asked: 0,
+            requested: 0,
             durable: 0,
-            held: VecDeque::new(),
+            deferred: VecDeque::new(),
             answers: HashMap::new(),
             commands: 0,
             waiting: HashMap::new(),
             gossip_handles: 0,
-            strangers: VecDeque::new(),
+            foreign_peers: VecDeque::new(),
             listening: Vec::new(),
             wake_at: None,
-            air: air.map(BluetoothState::new),
+            ble_state: ble_channels.map(BluetoothState::new),
             unreadable: None,
             ended: None,
         }
@@ -196,8 +196,8 @@ impl Driver {
             self.control(control).await;
         }
         let ended = self.serve(events, &mut air, pages, inbox).await;
-        self.leave_air(air).await;
-        self.links.leave_pages().await;
+        self.shut_down_bluetooth(air).await;
+        self.links.close_sockets().await;
         ended
     }
 
@@ -210,12 +210,12 @@ impl Driver {
     ) -> Result<(), StoreFailed> {
         self.input(Input::Tick).await;
         while self.ended.is_none() {
-            self.keep_air();
+            self.update_advertising();
             // While the disk is full, stop reading from peers; back-pressure propagates to the
             // senders.
-            let hears = self.has_room();
-            let wait = Duration::from_secs(self.air_due_s().unwrap_or(60).min(60));
-            let later = Instant::now() + if hears { wait } else { ROOM_EVERY };
+            let hears = self.has_free_space();
+            let wait = Duration::from_secs(self.advertising_due_s().unwrap_or(60).min(60));
+            let later = Instant::now() + if hears { wait } else { DISK_FULL_POLL_INTERVAL };
             let wake = self.wake_at.filter(|_| hears).map_or(later, |at| at.min(later));
             tokio::select! {
                 biased;
@@ -235,24 +235,24 @@ impl Driver {
                 },
                 request = inbox.recv() => match request {
                     None => return Ok(()),
-                    Some(request) => self.request(request).await,
+                    Some(request) => self.handle_request(request).await,
                 },
                 event = events.next(), if hears => match event {
                     None => return Ok(()),
                     Some(event) => {
                         let more = std::iter::from_fn(|| events.try_next());
-                        let events = std::iter::once(event).chain(more).take(EVENTS_AT_ONCE);
-                        self.events(events.collect()).await;
+                        let events = std::iter::once(event).chain(more).take(EVENT_BATCH_MAX);
+                        self.handle_libp2p_events(events.collect()).await;
                     }
                 },
                 Some(event) = pages.next(), if hears => {
                     let more = std::iter::from_fn(|| pages.try_next());
-                    let events = std::iter::once(event).chain(more).take(EVENTS_AT_ONCE);
-                    self.page_events(events.collect()).await;
+                    let events = std::iter::once(event).chain(more).take(EVENT_BATCH_MAX);
+                    self.handle_socket_events(events.collect()).await;
                 }
-                event = next_of(air), if hears => match event {
+                event = next_ble_event(air), if hears => match event {
                     None => {
-                        self.air_ended();
+                        self.handle_ble_exit();
                         *air = None;
                     }
                     Some(event) => {
@@ -260,8 +260,8 @@ impl Driver {
                         let more = events.into_iter().flat_map(|events| {
                             std::iter::from_fn(|| events.try_next())
                         });
-                        let events = std::iter::once(event).chain(more).take(EVENTS_AT_ONCE);
-                        self.air_events(events.collect()).await;
+                        let events = std::iter::once(event).chain(more).take(EVENT_BATCH_MAX);
+                        self.handle_ble_events(events.collect()).await;
                     }
                 },
                 () = tokio::time::sleep_until(wake) => if hears {
@@ -278,16 +278,16 @@ impl Driver {
     }
 
     /// Returns whether the store's disk has enough free space to accept data from peers.
-    fn has_room(&mut self) -> bool {
-        if self.had_room_at.is_none_or(|at| at.elapsed() >= ROOM_LASTS) {
+    fn has_free_space(&mut self) -> bool {
+        if self.had_free_space_at.is_none_or(|at| at.elapsed() >= FREE_SPACE_CACHE_TIME) {
             let free = disk::free_bytes(self.store.dir());
-            self.had_room_at =
+            self.had_free_space_at =
                 free.is_none_or(|free| free >= self.free_bytes_min).then(Instant::now);
         }
-        self.had_room_at.is_some()
+        self.had_free_space_at.is_some()
     }
 
-    async fn request(&mut self, request: Request) {
+    async fn handle_request(&mut self, request: Request) {
         // Errors from sending replies are ignored: the caller may have gone away.
         match request {
             Request::Command { command, reply } => {
@@ -300,25 +300,25 @@ impl Driver {
                 self.input(Input::Command { id: self.commands, command: *command }).await;
             }
             Request::Control(control) => self.control(control).await,
-            Request::Ask(question) => {
+            Request::Query(question) => {
                 let tell = question(&self.engine, &self.overlay);
-                self.tell_when_durable(tell);
+                self.reply_when_durable(tell);
             }
             Request::Items { reply } => {
                 let keys = self.engine.keys(&self.overlay);
                 let items = keys.iter().filter_map(|key| self.overlay.item(key)).collect();
-                self.tell_when_durable(Box::new(|| drop(reply.send(items))));
+                self.reply_when_durable(Box::new(|| drop(reply.send(items))));
             }
             Request::Peers { reply } => drop(reply.send(self.links.peers())),
-            Request::Strangers { reply } => {
-                drop(reply.send(self.strangers.iter().copied().collect()));
+            Request::ForeignPeers { reply } => {
+                drop(reply.send(self.foreign_peers.iter().copied().collect()));
             }
             Request::Listening { reply } => drop(reply.send(self.listening.clone())),
-            Request::Hear { messages, reply } => {
-                self.hear(messages).await;
-                self.tell_when_durable(Box::new(|| reply.send(()).unwrap_or_default()));
+            Request::Scanned { messages, reply } => {
+                self.handle_scanned(messages).await;
+                self.reply_when_durable(Box::new(|| reply.send(()).unwrap_or_default()));
             }
-            Request::Show(shown) => self.show(shown),
+            Request::Advertise(shown) => self.advertise_session(shown),
             Request::PayNearby { session, id, reply } => {
                 let looks = self.pay_nearby(session, &id);
                 let _ = reply.send(looks);
@@ -328,9 +328,9 @@ impl Driver {
     }
 
     /// Passes messages scanned from QR codes to the engine over a temporary receive-only link.
-    async fn hear(&mut self, messages: Vec<Vec<u8>>) {
+    async fn handle_scanned(&mut self, messages: Vec<Vec<u8>>) {
         let Ok(handshake_hash) = fresh_entropy() else { return };
-        let (link, kind) = (BY_CODE, LinkKind::Payment);
+        let (link, kind) = (SCANNED_LINK, LinkKind::Payment);
         self.input(Input::LinkUp { link, handshake_hash, initiator: false, kind }).await;
         for bytes in messages {
             self.input(Input::Message { link, bytes }).await;
@@ -338,7 +338,7 @@ impl Driver {
         self.input(Input::LinkDown { link }).await;
     }
 
-    async fn events(&mut self, events: Vec<libp2p::Event>) {
+    async fn handle_libp2p_events(&mut self, events: Vec<libp2p::Event>) {
         let items = events.iter().filter_map(|event| match event {
             libp2p::Event::Message { bytes, .. } => bytes.strip_prefix(&[TAG_ITEM]),
             libp2p::Event::Gossip { bytes, .. } => Some(bytes.as_slice()),
@@ -346,27 +346,27 @@ impl Driver {
         });
         self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
         for event in events {
-            self.event(event).await;
+            self.handle_libp2p_event(event).await;
         }
     }
 
-    async fn event(&mut self, event: libp2p::Event) {
+    async fn handle_libp2p_event(&mut self, event: libp2p::Event) {
         match event {
             libp2p::Event::Listening { address } => self.listening.push(address),
             libp2p::Event::ListeningStopped { address } => {
                 self.listening.retain(|held| *held != address);
             }
             libp2p::Event::LinkUp { info, remote, .. } => {
-                let link = Carrier::Libp2p.number(info.link);
+                let link = Carrier::Libp2p.engine_link_id(info.link);
                 self.mark_if_listed(info.link).await;
                 self.link_up(link, remote.to_string(), info, LinkKind::Gossip).await;
             }
             libp2p::Event::LinkDown { link, .. } => {
-                self.link_down(Carrier::Libp2p.number(link)).await;
+                self.link_down(Carrier::Libp2p.engine_link_id(link)).await;
             }
             libp2p::Event::Message { link, bytes } => {
                 self.mark_if_listed(link).await;
-                let link = Carrier::Libp2p.number(link);
+                let link = Carrier::Libp2p.engine_link_id(link);
                 self.input(Input::Message { link, bytes }).await;
             }
             // Do not forward gossip: it would bypass a gateway's per-peer filter or leave the
@@ -375,7 +375,8 @@ impl Driver {
                 if !self.engine.gossips() =>
             {
                 self.gossip(Gossip::Validate(message, libp2p::Acceptance::Ignore));
-                let (link, bytes) = (Carrier::Libp2p.number(link), [&[TAG_ITEM], &*bytes].concat());
+                let (link, bytes) =
+                    (Carrier::Libp2p.engine_link_id(link), [&[TAG_ITEM], &*bytes].concat());
                 if !self.engine.is_foreign(link) {
                     self.input(Input::Message { link, bytes }).await;
                 }
@@ -392,10 +393,10 @@ impl Driver {
             }
             libp2p::Event::OtherNetwork { address } => {
                 tracing::info!(%address, "the peer belongs to another network");
-                self.strangers.retain(|held| *held != address);
-                self.strangers.push_back(address);
-                if self.strangers.len() > STRANGERS_MAX {
-                    self.strangers.pop_front();
+                self.foreign_peers.retain(|held| *held != address);
+                self.foreign_peers.push_back(address);
+                if self.foreign_peers.len() > FOREIGN_PEERS_MAX {
+                    self.foreign_peers.pop_front();
                 }
             }
             libp2p::Event::DialFailed { address, reason } => {
@@ -404,7 +405,7 @@ impl Driver {
         }
     }
 
-    async fn page_events(&mut self, events: Vec<LinkEvent>) {
+    async fn handle_socket_events(&mut self, events: Vec<LinkEvent>) {
         let items = Vec::from_iter(events.iter().filter_map(|event| match event {
             LinkEvent::Message { bytes, .. } => Engine::item_of(bytes),
             _ => None,
@@ -414,7 +415,7 @@ impl Driver {
         for event in events {
             match event {
                 LinkEvent::Up(info) => {
-                    let link = Carrier::Socket.number(info.link);
+                    let link = Carrier::Socket.engine_link_id(info.link);
                     let (address, kind) = match self.uplinks.remote(link) {
                         Some(Remote::Bank) => (Peer::BANK, LinkKind::Mesh),
                         Some(Remote::Box(_)) => ("box", LinkKind::Post),
@@ -427,10 +428,14 @@ impl Driver {
                     self.link_up(link, address.to_owned(), info, kind).await;
                 }
                 LinkEvent::Message { link, bytes } => {
-                    self.input(Input::Message { link: Carrier::Socket.number(link), bytes }).await;
+                    self.input(Input::Message {
+                        link: Carrier::Socket.engine_link_id(link),
+                        bytes,
+                    })
+                    .await;
                 }
                 LinkEvent::Down { link, .. } => {
-                    self.link_down(Carrier::Socket.number(link)).await;
+                    self.link_down(Carrier::Socket.engine_link_id(link)).await;
                 }
             }
         }
@@ -446,7 +451,7 @@ impl Driver {
     /// may be set after the link has come up.
     async fn mark_if_listed(&mut self, link: hundi_transports::link::LinkId) {
         if self.links.take_newly_listed(link) {
-            let link = Carrier::Libp2p.number(link);
+            let link = Carrier::Libp2p.engine_link_id(link);
             self.control(Control::Role { link, role: LinkRole::Listed }).await;
         }
     }
@@ -488,7 +493,7 @@ impl Driver {
     async fn output(&mut self, output: Output) {
         match output {
             Output::Persist { number, writes } => {
-                self.asked = number;
+                self.requested = number;
                 let batch = (number, self.overlay.add(number, writes));
                 // The thread ends only after reporting a failure, which the loop sees next.
                 drop(self.batches.send(batch).await);
@@ -498,21 +503,21 @@ impl Driver {
                     Payload::Message(message) => Some(message),
                     Payload::Item(key) => self.framed(&key),
                 };
-                self.hold(after, message.map(|message| Action::Send(link, message)));
+                self.defer(after, message.map(|message| Action::Send(link, message)));
             }
             Output::Publish { after, key } => {
                 let item = self.overlay.item(&key);
-                self.hold(after, item.map(Action::Publish));
+                self.defer(after, item.map(Action::Publish));
             }
             Output::GossipVerdict { after, handle, verdict } => {
-                self.hold(after, Some(Action::Validate(handle, verdict)));
+                self.defer(after, Some(Action::Validate(handle, verdict)));
             }
             Output::CloseLink { link, reason } => {
                 tracing::info!(link = link.0, ?reason, "closing a link");
                 self.links.close(link);
             }
             Output::Answer { after, id, answer } => {
-                self.hold(after, Some(Action::Answer(id, answer)));
+                self.defer(after, Some(Action::Answer(id, answer)));
             }
             Output::Event { after, event } => {
                 let item = match &event {
@@ -520,7 +525,7 @@ impl Driver {
                     Event::Intake { bytes } => Some(bytes.clone()),
                     _ => None,
                 };
-                self.hold(after, Some(Action::Event(event, item)));
+                self.defer(after, Some(Action::Event(event, item)));
             }
             Output::WakeAt { ms } => {
                 let wait = Duration::from_millis(ms.saturating_sub(self.clock.now_ms()));
@@ -538,19 +543,19 @@ impl Driver {
     }
 
     /// Defers a reply until all writes requested so far are durable.
-    fn tell_when_durable(&mut self, tell: DeferredReply) {
-        self.hold(self.asked, Some(Action::Tell(tell)));
+    fn reply_when_durable(&mut self, tell: DeferredReply) {
+        self.defer(self.requested, Some(Action::Reply(tell)));
         self.release();
     }
 
-    fn hold(&mut self, after: u64, action: Option<Action>) {
-        self.held.extend(action.map(|action| (after, action)));
+    fn defer(&mut self, after: u64, action: Option<Action>) {
+        self.deferred.extend(action.map(|action| (after, action)));
     }
 
     /// Executes deferred actions whose writes are durable, in order.
     fn release(&mut self) {
-        while self.held.front().is_some_and(|(after, _)| *after <= self.durable) {
-            let Some((_, action)) = self.held.pop_front() else { return };
+        while self.deferred.front().is_some_and(|(after, _)| *after <= self.durable) {
+            let Some((_, action)) = self.deferred.pop_front() else { return };
             match action {
                 Action::Send(link, message) => {
                     if self.links.send(link, message) {
@@ -570,14 +575,14 @@ impl Driver {
                         drop(reply.send(answer)); // The caller may have gone away.
                     }
                 }
-                Action::Tell(tell) => tell(),
-                Action::Nearby(ask) => self.ask_nearby(ask),
-                Action::Event(event, item) => self.tell(event, item),
+                Action::Reply(tell) => tell(),
+                Action::Bluetooth(ask) => self.send_ble_command(ask),
+                Action::Event(event, item) => self.emit_event(event, item),
             }
         }
     }
 
-    fn tell(&mut self, event: Event, item: Option<Vec<u8>>) {
+    fn emit_event(&mut self, event: Event, item: Option<Vec<u8>>) {
         match &event {
             Event::Synced { link, in_sync } => self.links.synced(*link, *in_sync),
             Event::LinkProved { link, author } if !self.uplinks.verify(*link, author) => {
@@ -596,7 +601,7 @@ impl Driver {
             _ => {}
         }
         if let Err(mpsc::error::TrySendError::Full(_)) =
-            self.heard.try_send(DaemonEvent { event, item })
+            self.event_sender.try_send(DaemonEvent { event, item })
         {
             self.missed.store(true, Ordering::Release);
             self.counters.events.fetch_add(self.filters.into(), Ordering::Relaxed);
@@ -626,7 +631,7 @@ fn verdict_of(verdict: Acceptance) -> libp2p::Acceptance {
 }
 
 /// Waits for the next Bluetooth event. Never completes if Bluetooth is disabled.
-async fn next_of(air: &mut Option<ble::Events>) -> Option<ble::Event> {
+async fn next_ble_event(air: &mut Option<ble::Events>) -> Option<ble::Event> {
     match air {
         Some(events) => events.next().await,
         None => std::future::pending().await,

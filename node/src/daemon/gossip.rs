@@ -14,10 +14,10 @@ use tokio::time::{Instant, sleep_until};
 /// Capacity of the gossip work queue. Messages dropped on overflow are fetched by a later sync.
 const QUEUE_MAX: usize = 4096;
 /// Maximum number of messages awaiting a retry because no peer was subscribed.
-const UNHEARD_MAX: usize = 64;
+const PENDING_MAX: usize = 64;
 /// Maximum number of retries per message.
-const TIMES: u8 = 5;
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRIES_MAX: u8 = 5;
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) enum Gossip {
     Publish(Vec<u8>),
@@ -29,22 +29,22 @@ struct PendingPublish {
     bytes: Vec<u8>,
     /// Time of the next attempt.
     due: Instant,
-    times: u8,
+    retries_left: u8,
 }
 
 pub(super) fn start(transport: Handle) -> mpsc::Sender<Gossip> {
     let (sender, inbox) = mpsc::channel(QUEUE_MAX);
-    tokio::spawn(run(transport, inbox, TIMES));
+    tokio::spawn(run(transport, inbox, RETRIES_MAX));
     sender
 }
 
-async fn run(transport: Handle, mut inbox: mpsc::Receiver<Gossip>, most: u8) {
-    let mut unheard: VecDeque<PendingPublish> = VecDeque::new();
+async fn run(transport: Handle, mut inbox: mpsc::Receiver<Gossip>, retries_max: u8) {
+    let mut pending: VecDeque<PendingPublish> = VecDeque::new();
     loop {
-        let due = unheard.front().map(|first| first.due);
+        let due = pending.front().map(|first| first.due);
         let (bytes, times) = tokio::select! {
             what = inbox.recv() => match what {
-                Some(Gossip::Publish(bytes)) => (bytes, most),
+                Some(Gossip::Publish(bytes)) => (bytes, retries_max),
                 Some(Gossip::Validate(message, verdict)) => {
                     transport.validate(message, verdict).await;
                     continue;
@@ -52,16 +52,16 @@ async fn run(transport: Handle, mut inbox: mpsc::Receiver<Gossip>, most: u8) {
                 None => break,
             },
             () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
-                let Some(PendingPublish { bytes, times, .. }) = unheard.pop_front() else { continue };
+                let Some(PendingPublish { bytes, retries_left, .. }) = pending.pop_front() else { continue };
                 (bytes, times)
             }
         };
         let Err(error) = transport.publish(bytes.clone()).await else { continue };
-        if error == PublishError::NoPeers && times > 0 && unheard.len() < UNHEARD_MAX {
-            unheard.push_back(PendingPublish {
+        if error == PublishError::NoPeers && times > 0 && pending.len() < PENDING_MAX {
+            pending.push_back(PendingPublish {
                 bytes,
-                due: Instant::now() + PAUSE,
-                times: times - 1,
+                due: Instant::now() + RETRY_INTERVAL,
+                retries_left: times - 1,
             });
         } else {
             tracing::debug!(%error, "gossip publish failed");
@@ -76,7 +76,7 @@ mod tests {
     use hundi_transport_libp2p::{Config, Event, start};
 
     #[tokio::test]
-    async fn what_is_published_before_anybody_listens_is_heard() {
+    async fn publish_is_retried_until_peer_subscribes() {
         let config = || Config::new("test", vec!["127.0.0.1:0".parse().unwrap()]);
         let (here, _events) = start(config()).await.unwrap();
         let (_there, mut heard) = start(config()).await.unwrap();

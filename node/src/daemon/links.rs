@@ -24,7 +24,7 @@ pub(super) enum Carrier {
 impl Carrier {
     /// Converts a transport's link ID to the engine's. Each transport numbers its own links, so the
     /// lowest two bits identify the transport.
-    pub(super) fn number(self, link: wire::LinkId) -> LinkId {
+    pub(super) fn engine_link_id(self, link: wire::LinkId) -> LinkId {
         let carrier = match self {
             Carrier::Libp2p => 0,
             Carrier::Bluetooth => 1,
@@ -33,7 +33,7 @@ impl Carrier {
         LinkId(link.0 << 2 | carrier)
     }
 
-    fn of(link: LinkId) -> (Self, wire::LinkId) {
+    fn split_link_id(link: LinkId) -> (Self, wire::LinkId) {
         let carrier = match link.0 & 3 {
             0 => Carrier::Libp2p,
             1 => Carrier::Bluetooth,
@@ -53,7 +53,7 @@ pub(super) struct Transports {
 
 impl Transports {
     async fn send(&self, link: LinkId, message: Vec<u8>) -> Result<(), wire::SendError> {
-        match (Carrier::of(link), &self.bluetooth) {
+        match (Carrier::split_link_id(link), &self.bluetooth) {
             ((Carrier::Libp2p, link), _) => self.libp2p.send(link, message).await,
             ((Carrier::Bluetooth, link), Some(bluetooth)) => bluetooth.send(link, message).await,
             ((Carrier::Bluetooth, _), None) => Err(wire::SendError::NoLink),
@@ -63,7 +63,7 @@ impl Transports {
 
     /// Closes a link on whichever transport carries it.
     pub(super) async fn close(&self, link: LinkId) {
-        match (Carrier::of(link), &self.bluetooth) {
+        match (Carrier::split_link_id(link), &self.bluetooth) {
             ((Carrier::Libp2p, link), _) => self.libp2p.close(link).await,
             ((Carrier::Bluetooth, link), Some(bluetooth)) => bluetooth.close(link).await,
             ((Carrier::Bluetooth, _), None) => {}
@@ -135,7 +135,8 @@ impl Links {
     /// Returns `true` the first time that a libp2p link's peer is found in the configured peer
     /// list.
     pub(super) fn take_newly_listed(&mut self, link: wire::LinkId) -> bool {
-        self.transports.libp2p.is_listed(link) && self.listed.insert(Carrier::Libp2p.number(link))
+        self.transports.libp2p.is_listed(link)
+            && self.listed.insert(Carrier::Libp2p.engine_link_id(link))
     }
 
     /// Queues a message. Returns `true` if the queue is full, in which case the link must be
@@ -156,7 +157,7 @@ impl Links {
     }
 
     /// Closes all WebSocket links gracefully.
-    pub(super) async fn leave_pages(&self) {
+    pub(super) async fn close_sockets(&self) {
         self.transports.sockets.stop().await;
     }
 
@@ -178,11 +179,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_of_two_transports_have_different_numbers() {
+    fn engine_link_id_round_trips_for_each_transport() {
         for carrier in [Carrier::Libp2p, Carrier::Bluetooth, Carrier::Socket] {
             for link in [0, 1, 77] {
                 let link = wire::LinkId(link);
-                assert_eq!(Carrier::of(carrier.number(link)), (carrier, link));
+                assert_eq!(Carrier::split_link_id(carrier.engine_link_id(link)), (carrier, link));
             }
         }
     }

@@ -45,7 +45,7 @@ impl Overlay {
         writes
             .into_iter()
             .map(|write| {
-                let (place, value) = spell(write);
+                let (place, value) = encode_write(write);
                 let (subject, key) = place;
                 let pending = self.pending.entry(subject.clone()).or_default();
                 pending.insert(key.clone(), (number, value.clone()));
@@ -83,7 +83,7 @@ impl Overlay {
 
 impl Shelf for Overlay {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
-        let (subject, key) = place(key);
+        let (subject, key) = store_key(key);
         let pending = self.pending.get(&subject);
         if let Some((_, value)) = pending.and_then(|writes| writes.get(&key)) {
             return value.clone();
@@ -103,14 +103,14 @@ impl Shelf for Overlay {
     }
 }
 
-fn place(key: &Key) -> StoreKey {
+fn store_key(key: &Key) -> StoreKey {
     (subject_bytes(&key.subject()), key.within())
 }
 
-fn spell(write: Write) -> (StoreKey, Option<Vec<u8>>) {
+fn encode_write(write: Write) -> (StoreKey, Option<Vec<u8>>) {
     match write {
-        Write::Item { key, bytes } => (place(&key), Some(bytes)),
-        Write::DeleteItem { key } => (place(&key), None),
+        Write::Item { key, bytes } => (store_key(&key), Some(bytes)),
+        Write::DeleteItem { key } => (store_key(&key), None),
         Write::State { key, bytes } => ((STATE_SUBJECT.to_vec(), key), Some(bytes)),
         Write::DeleteState { key } => ((STATE_SUBJECT.to_vec(), key), None),
     }
@@ -166,7 +166,7 @@ fn read_all(store: &Store) -> Result<StoreContents, ReadError> {
         if subject == STATE_SUBJECT {
             state.push((key.to_vec(), value.to_vec()));
         } else {
-            items.push((order(subject, key), value.to_vec()));
+            items.push((load_order(subject, key), value.to_vec()));
         }
     })?;
     items.sort_unstable();
@@ -175,7 +175,7 @@ fn read_all(store: &Store) -> Result<StoreContents, ReadError> {
 
 /// Returns an item's sort key: bank records first, then by type tag, so that spending grants
 /// precede the records that depend on them.
-fn order(subject: &[u8], key: &[u8]) -> (bool, u8) {
+fn load_order(subject: &[u8], key: &[u8]) -> (bool, u8) {
     let bank = hundi_ledger::replica::key::subject_from_bytes(subject)
         .is_some_and(|subject| matches!(subject, Subject::Bank(BankNumber(_))));
     (!bank, key.first().copied().unwrap_or(u8::MAX))

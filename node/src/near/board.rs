@@ -16,14 +16,14 @@ const BLOCK_BYTES: usize = 4_096;
 
 /// File-backed store of group parcels, with an in-memory index.
 #[derive(Debug)]
-pub(super) struct Files {
+pub(super) struct ParcelStore {
     dir: PathBuf,
     /// Each stored parcel's label and disk usage in bytes, by group and sender.
     held: BTreeMap<(GroupId, MemberId), (TimestampedLabel, usize)>,
     bytes_max: usize,
 }
 
-impl Files {
+impl ParcelStore {
     /// Indexes the directory, deleting truncated or damaged files.
     pub(super) fn open(dir: PathBuf) -> Self {
         let mut files = Self { dir, held: BTreeMap::new(), bytes_max: BYTES_MAX };
@@ -32,7 +32,7 @@ impl Files {
                 files.path(&it.label.group, &it.label.sender.id()) == path
             };
             match read(&path).filter(is_there) {
-                Some((at, parcel)) => files.note(&parcel, at),
+                Some((at, parcel)) => files.index_parcel(&parcel, at),
                 None => drop(fs::remove_file(&path)),
             }
         }
@@ -40,7 +40,7 @@ impl Files {
     }
 
     /// Deletes expired parcels, then the oldest ones until the size limit is met.
-    pub(super) fn clear(&mut self, now: u64) {
+    pub(super) fn evict(&mut self, now: u64) {
         let over = self.held.iter().filter(|(_, it)| it.0.is_over(now)).map(|(id, _)| *id);
         over.collect::<Vec<_>>().iter().for_each(|(group, sender)| self.remove(group, sender));
         while self.held.values().map(|it| it.1).sum::<usize>() > self.bytes_max {
@@ -49,7 +49,7 @@ impl Files {
         }
     }
 
-    fn note(&mut self, parcel: &Parcel, at: u64) {
+    fn index_parcel(&mut self, parcel: &Parcel, at: u64) {
         let (label, bytes) = (parcel.label.clone(), codec::encode(parcel).len());
         let id = (label.group, label.sender.id());
         self.held.insert(id, (TimestampedLabel { label, at }, bytes.next_multiple_of(BLOCK_BYTES)));
@@ -70,7 +70,7 @@ fn read(path: &Path) -> Option<(u64, Parcel)> {
     codec::decode(&fs::read(path).ok()?, MESSAGE_BYTES_MAX).ok()
 }
 
-impl Board for Files {
+impl Board for ParcelStore {
     type Error = HomeError;
 
     fn pinned(&self, group: &GroupId) -> Result<Vec<TimestampedLabel>, HomeError> {
@@ -87,7 +87,7 @@ impl Board for Files {
         drop(fs::create_dir_all(&self.dir));
         let path = self.path(&parcel.label.group, &parcel.label.sender.id());
         replace_private(&path, &codec::encode(&(now, parcel)))?;
-        self.note(parcel, now);
+        self.index_parcel(parcel, now);
         Ok(())
     }
 
@@ -105,7 +105,7 @@ mod tests {
     use hundi_ledger::sign::SecretKey;
 
     #[test]
-    fn parcels_outlive_a_restart_unless_they_are_damaged_old_or_too_many() {
+    fn parcels_survive_restart_unless_damaged_or_evicted() {
         let dir = tempfile::tempdir().unwrap();
         let key = SecretKey::from_seed(&[1; 32]);
         let sender = Sender { key: key.public(), sealing: SealingKey([2; 32]) };
@@ -113,18 +113,18 @@ mod tests {
             let label = Label { group: [group; 16], sender, seen: BTreeMap::new(), roster: 1 };
             Parcel::new(label, vec![group], &key)
         };
-        let open = || Files::open(dir.path().join("groups"));
-        let groups = |files: &Files| files.held.keys().map(|it| it.0[0]).collect::<Vec<_>>();
+        let open = || ParcelStore::open(dir.path().join("groups"));
+        let groups = |files: &ParcelStore| files.held.keys().map(|it| it.0[0]).collect::<Vec<_>>();
         let mut files = open();
         (1..=5).for_each(|group| files.keep(&parcel(group), group.into()).unwrap());
         fs::write(files.path(&[3; 16], &sender.id()), "cut").unwrap();
         let mut files = open();
         assert_eq!(groups(&files), [1, 2, 4, 5]);
         assert_eq!(files.parcel(&[4; 16], &sender.id()).unwrap(), Some(parcel(4)));
-        files.clear(KEPT_SECONDS + 2);
+        files.evict(KEPT_SECONDS + 2);
         assert_eq!(groups(&files), [2, 4, 5]);
         files.bytes_max = 2 * BLOCK_BYTES;
-        files.clear(6);
+        files.evict(6);
         assert_eq!(groups(&open()), [4, 5]);
     }
 }

@@ -17,9 +17,9 @@ use std::path::PathBuf;
 
 /// Maximum number of stored claims: in total, and per voucher (its holder can sign it over to any
 /// number of shops).
-const HELD_MAX: (usize, usize) = (10_000, 8);
+const RECORDS_MAX: (usize, usize) = (10_000, 8);
 /// Maximum number of codes uploaded, and returned, in one request.
-const AT_ONCE: usize = 500;
+const CODES_PER_REQUEST_MAX: usize = 500;
 
 /// A wallet's request to upload and fetch voucher codes.
 #[derive(Debug, Deserialize)]
@@ -96,10 +96,10 @@ impl VoucherStore {
     }
 
     /// Stores the codes that a wallet uploads, and returns the codes that it should receive.
-    pub(super) fn visit(
+    pub(super) fn sync_codes(
         &mut self,
         Banks(trust, times): &Banks,
-        visit: &VoucherSyncRequest,
+        request: &VoucherSyncRequest,
     ) -> Vec<RelayedCode> {
         let (dir, network) = (&self.dir, trust.network().id());
         let path = |(number, payee): &ClaimKey| dir.join(format!("{number}-{payee}"));
@@ -119,7 +119,7 @@ impl VoucherStore {
             .for_each(|(place, _)| drop(fs::remove_file(path(&place))));
         let mut presented = BTreeSet::new();
         for (code, place, mut new) in
-            visit.codes.iter().take(AT_ONCE).filter_map(|text| read(&network, text))
+            request.codes.iter().take(CODES_PER_REQUEST_MAX).filter_map(|text| read(&network, text))
         {
             if new.outcome.is_none() {
                 presented.insert(place.0);
@@ -129,7 +129,7 @@ impl VoucherStore {
             let old = held.get(&place);
             new.rank =
                 old.map_or_else(|| held.keys().filter(|it| it.0 == place.0).count(), |it| it.rank);
-            let has_room = held.len() < HELD_MAX.0 && new.rank < HELD_MAX.1;
+            let has_room = held.len() < RECORDS_MAX.0 && new.rank < RECORDS_MAX.1;
             let is_news = old.map_or(has_room, |old| progress(&new) > progress(old));
             if !is_news || is_old(&place, &new) || code.verify(trust, place.1.bank).is_err() {
                 continue;
@@ -142,19 +142,19 @@ impl VoucherStore {
             }
             held.insert(place, new);
         }
-        let payee: Option<AuthorId> = visit.payee.as_ref().and_then(|it| it.parse().ok());
+        let payee: Option<AuthorId> = request.payee.as_ref().and_then(|it| it.parse().ok());
         let mut first_open = BTreeMap::new();
         for ((number, _), it) in held.iter().filter(|(_, it)| it.outcome.is_none()) {
             let first = first_open.entry(*number).or_insert(it.rank);
             *first = it.rank.min(*first);
         }
-        let is_presented = |number: &Number| visit.ranked && presented.contains(number);
+        let is_presented = |number: &Number| request.ranked && presented.contains(number);
         let is_wanted = |(number, whose): &ClaimKey, it: &VoucherRecord| match it.outcome {
             _ if is_presented(number) => true,
             Some(_) => Some(*whose) == payee,
             // An older courier wallet would reorder competing claims, so it gets them one at a
             // time.
-            None => visit.carries && (visit.ranked || first_open.get(number) == Some(&it.rank)),
+            None => request.carries && (request.ranked || first_open.get(number) == Some(&it.rank)),
         };
         let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
         // Vouchers presented in this request come first, then unexpired claims by deadline.
@@ -163,12 +163,12 @@ impl VoucherStore {
             (!is_presented(number), is_expired, it.until, it.rank)
         });
         let relay = |it: &VoucherRecord| {
-            if visit.ranked {
+            if request.ranked {
                 RelayedCode::Ranked { code: it.text.clone(), rank: it.rank }
             } else {
                 RelayedCode::Plain(it.text.clone())
             }
         };
-        wanted.into_iter().take(AT_ONCE).map(|(_, it)| relay(it)).collect()
+        wanted.into_iter().take(CODES_PER_REQUEST_MAX).map(|(_, it)| relay(it)).collect()
     }
 }

@@ -88,11 +88,11 @@ impl DurableSled {
             // Each sled thread polls for work once a second, although new work wakes it anyway.
             // Threads inherit the timer slack, so a large value lets them sleep and saves battery.
             // A new database spawns its threads on the first write, hence the flush.
-            let _patient = set_current_timer_slack(NonZeroU64::new(SLACK_NS));
+            let _slack_raised = set_current_timer_slack(NonZeroU64::new(SLACK_NS));
             let open = || config.open().and_then(|db| db.flush().map(|_| db));
             let opened = panic::catch_unwind(AssertUnwindSafe(open))
                 .unwrap_or(Err(sled::Error::ReportableBug("sled panicked while opening".into())));
-            let _hurried = set_current_timer_slack(None);
+            let _slack_reset = set_current_timer_slack(None);
             match opened {
                 Ok(db) => break db,
                 // The file may still be locked by a previous handle's last thread, or briefly by a

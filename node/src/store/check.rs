@@ -40,7 +40,7 @@ pub struct Finding {
 }
 
 impl CheckReport {
-    fn find(&mut self, path: &std::path::Path, offset: u64, what: &'static str) {
+    fn add_finding(&mut self, path: &std::path::Path, offset: u64, what: &'static str) {
         self.findings_total += 1;
         if self.findings.len() < FINDINGS_MAX {
             self.findings.push(Finding { path: path.to_path_buf(), offset, what });
@@ -65,7 +65,7 @@ impl Store {
         for page in index::pages(self.index.db(), None) {
             let page = match page {
                 Err(IndexError::Damaged) => {
-                    report.find(self.index.dir(), 0, "a page of the index is damaged");
+                    report.add_finding(self.index.dir(), 0, "a page of the index is damaged");
                     continue;
                 }
                 other => other.map_err(|error| self.index_error(error))?,
@@ -74,14 +74,14 @@ impl Store {
             fingerprint = fingerprint.wrapping_add(page.2);
         }
         if items != report.items {
-            report.find(
+            report.add_finding(
                 self.index.dir(),
                 0,
                 "the index points to locations that do not hold the item",
             );
         }
         if items != writer.meta.items || fingerprint != writer.meta.fingerprint {
-            report.find(self.index.dir(), 0, "the index does not match its summary");
+            report.add_finding(self.index.dir(), 0, "the index does not match its summary");
         }
         Ok(report)
     }
@@ -98,11 +98,15 @@ impl Store {
                         self.check_record(segment, offset, record, report)
                     })?;
                     if !whole {
-                        report.find(&segment.path, at, "a record does not match its checksum");
+                        report.add_finding(
+                            &segment.path,
+                            at,
+                            "a record does not match its checksum",
+                        );
                     }
                 }
                 Step::Broken => {
-                    report.find(&segment.path, at, "a batch does not match its checksum");
+                    report.add_finding(&segment.path, at, "a batch does not match its checksum");
                     for (offset, bytes) in walk.intact_records()? {
                         if let Some(record) = Record::decode(&segment.header.key, offset, &bytes) {
                             self.check_record(segment, offset, record, report)?;
@@ -134,9 +138,9 @@ impl Store {
             other => other.map_err(|error| self.index_error(error))?,
         };
         match page.as_ref().and_then(|(_, page, _)| page.find(record.key)) {
-            None => report.find(&segment.path, offset, "this key is missing from the index"),
+            None => report.add_finding(&segment.path, offset, "this key is missing from the index"),
             Some(item) if (item.segment, item.offset) < (segment.id(), offset) => {
-                report.find(
+                report.add_finding(
                     &segment.path,
                     offset,
                     "the index points to a stale location for this key",
@@ -148,7 +152,7 @@ impl Store {
                 }
             }
             Some(item) if item.first > segment.id() => {
-                report.find(
+                report.add_finding(
                     &segment.path,
                     offset,
                     "the index does not record that this segment holds the key",

@@ -154,7 +154,7 @@ impl FrameHeader {
 }
 
 /// Verifies the closing checksum of the frame at `offset`, which also serves as its commit marker.
-pub(super) fn frame_holds(key: &TagKey, offset: u64, frame: &[u8]) -> bool {
+pub(super) fn verify_frame(key: &TagKey, offset: u64, frame: &[u8]) -> bool {
     let Some(split) = frame.len().checked_sub(FRAME_CLOSING_BYTES) else { return false };
     let expected: [u8; FRAME_CLOSING_BYTES] = tag(key, b'c', offset, &[&frame[..split]]);
     frame[split..] == expected
@@ -283,7 +283,7 @@ mod tests {
     const KEY: TagKey = [7; 32];
 
     #[test]
-    fn header_round_trips_and_every_flipped_bit_is_noticed() {
+    fn header_round_trips_and_detects_bit_flips() {
         let header =
             Header { format: FORMAT, id: 9, first_sequence: 77, key: KEY, older: vec![1, 4, 8] };
         let bytes = header.encode();
@@ -296,22 +296,22 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_holds_only_where_it_was_written() {
+    fn frame_checksum_covers_offset_key_and_content() {
         let mut builder = FrameBuilder::new(KEY, 100, 999);
         let record = Record { kind: Kind::Put, subject: b"s", key: b"k", value: b"value" };
         let at = builder.push(&record);
         let frame = builder.finish(5);
         assert_eq!(FrameHeader::decode(&KEY, 100, &frame).unwrap().sequence, 5);
-        assert!(frame_holds(&KEY, 100, &frame));
+        assert!(verify_frame(&KEY, 100, &frame));
         assert!(
-            !frame_holds(&KEY, 101, &frame) && FrameHeader::decode(&KEY, 101, &frame).is_none()
+            !verify_frame(&KEY, 101, &frame) && FrameHeader::decode(&KEY, 101, &frame).is_none()
         );
-        assert!(!frame_holds(&[8; 32], 100, &frame));
+        assert!(!verify_frame(&[8; 32], 100, &frame));
         assert_eq!(Record::decode(&KEY, at, &frame[(at - 100) as usize..]), Some(record));
         for bit in 0..frame.len() * 8 {
             let mut damaged = frame.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
-            assert!(!frame_holds(&KEY, 100, &damaged), "bit {bit}");
+            assert!(!verify_frame(&KEY, 100, &damaged), "bit {bit}");
         }
     }
 }

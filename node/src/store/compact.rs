@@ -35,7 +35,7 @@ pub(super) struct Progress {
     swept: bool,
 }
 
-struct Copy {
+struct LiveRecord {
     kind: Kind,
     subject: Vec<u8>,
     key: Vec<u8>,
@@ -50,7 +50,8 @@ impl Store {
         let mut report = CompactReport::default();
         loop {
             let mut writer = self.writer()?;
-            let Some(cursor) = writer.compaction.cursor.or_else(|| self.choose(&writer)) else {
+            let Some(cursor) = writer.compaction.cursor.or_else(|| self.choose_segment(&writer))
+            else {
                 if self.sweep_deletes(&mut writer)? {
                     continue;
                 }
@@ -65,7 +66,7 @@ impl Store {
     }
 
     /// Picks the next segment to rewrite, and returns a cursor at its start.
-    fn choose(&self, writer: &Writer) -> Option<(u64, u64, u64)> {
+    fn choose_segment(&self, writer: &Writer) -> Option<(u64, u64, u64)> {
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         let closed = || segments.values().filter(|segment| segment.id() != writer.head.id());
         let used = |segment: &Segment| writer.used.get(&segment.id()).copied().unwrap_or(0);
@@ -101,7 +102,7 @@ impl Store {
         };
         let corrupt =
             |offset| CommitError::Read(ReadError::Corrupt { path: segment.path.clone(), offset });
-        let mut copies: Vec<Copy> = Vec::new();
+        let mut copies: Vec<LiveRecord> = Vec::new();
         let mut obsolete: Vec<(Vec<u8>, Vec<u8>)> = Vec::new();
         let mut walk = segment.walk(offset, sequence);
         let mut at_end = writer.used.get(&id).copied().unwrap_or(0) == 0;
@@ -112,7 +113,7 @@ impl Store {
                 Step::Broken => return Err(corrupt(from)),
                 Step::Frame(frame) => {
                     let whole = frame.records(|at, record| {
-                        self.sort_record(&segment, at, record, &mut copies, &mut obsolete)
+                        self.classify_record(&segment, at, record, &mut copies, &mut obsolete)
                     })?;
                     if !whole {
                         return Err(corrupt(from));
@@ -131,9 +132,9 @@ impl Store {
         let used = writer.used.get(&id).copied().unwrap_or(0);
         self.append(writer, bytes_max, |builder, draft, head| {
             for (subject, key) in &obsolete {
-                draft.forget(subject, key)?;
+                draft.remove_tombstone(subject, key)?;
             }
-            for Copy { kind, subject, key, value } in &copies {
+            for LiveRecord { kind, subject, key, value } in &copies {
                 let at = builder.push(&Record { kind: *kind, subject, key, value });
                 match kind {
                     Kind::Put => draft.put(subject, key, head, at, value.len())?,
@@ -169,12 +170,12 @@ impl Store {
 
     /// Classifies a record of the segment being rewritten: copy it, drop its obsolete tombstone, or
     /// skip it.
-    fn sort_record(
+    fn classify_record(
         &self,
         segment: &Segment,
         at: u64,
         record: Record<'_>,
-        copies: &mut Vec<Copy>,
+        copies: &mut Vec<LiveRecord>,
         obsolete: &mut Vec<(Vec<u8>, Vec<u8>)>,
     ) -> Result<(), CommitError> {
         let Record { kind, subject, key, value } = record;
@@ -190,10 +191,10 @@ impl Store {
             return Ok(());
         }
         match item.deleted {
-            Some(last) if !self.holds_any(item.first, last, segment.id()) => {
+            Some(last) if !self.has_segment_in(item.first, last, segment.id()) => {
                 obsolete.push((subject.to_vec(), key.to_vec()));
             }
-            _ => copies.push(Copy {
+            _ => copies.push(LiveRecord {
                 kind,
                 subject: subject.to_vec(),
                 key: key.to_vec(),
@@ -204,7 +205,7 @@ impl Store {
     }
 
     /// Returns whether a segment other than `except` exists in `first..=last`.
-    fn holds_any(&self, first: u64, last: u64, except: u64) -> bool {
+    fn has_segment_in(&self, first: u64, last: u64, except: u64) -> bool {
         let segments = self.segments.read().unwrap_or_else(PoisonError::into_inner);
         first <= last
             && segments
@@ -238,8 +239,8 @@ impl Store {
             let subject = index::page_subject(&page_key).unwrap_or_default();
             for item in &page.items {
                 let Some(last) = item.deleted else { continue };
-                if !self.holds_any(item.first, last, u64::MAX) {
-                    swept = swept.and_then(|()| draft.forget(subject, &item.key));
+                if !self.has_segment_in(item.first, last, u64::MAX) {
+                    swept = swept.and_then(|()| draft.remove_tombstone(subject, &item.key));
                 }
             }
         }

@@ -16,7 +16,7 @@ const PAGE_PREFIX: u8 = b's';
 const META_VERSION: u8 = 1;
 const TAG_BYTES: usize = 8;
 /// Number of pages handed to the worker thread at once: a few megabytes.
-const PAGES_IN_RUN: usize = 1_024;
+const PAGES_PER_CHUNK: usize = 1_024;
 
 /// Index entry: the location of one key's latest record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ fn tag(key: &[u8], content: &[u8]) -> u64 {
     u64::from_le_bytes(first)
 }
 
-fn put_number(out: &mut Vec<u8>, mut number: u64) {
+fn put_varint(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
         number >>= 7;
@@ -54,7 +54,7 @@ fn put_number(out: &mut Vec<u8>, mut number: u64) {
     out.push(number as u8);
 }
 
-fn take_number(bytes: &mut &[u8]) -> Option<u64> {
+fn take_varint(bytes: &mut &[u8]) -> Option<u64> {
     let mut number = 0u64;
     for shift in (0..64).step_by(7) {
         let (&byte, rest) = bytes.split_first()?;
@@ -79,12 +79,12 @@ impl Page {
         for item in &self.items {
             out.push(item.key.len() as u8 | if item.deleted.is_some() { 0x80 } else { 0 });
             out.extend_from_slice(&item.key);
-            put_number(&mut out, item.segment);
-            put_number(&mut out, item.segment.wrapping_sub(item.first));
-            put_number(&mut out, item.offset);
+            put_varint(&mut out, item.segment);
+            put_varint(&mut out, item.segment.wrapping_sub(item.first));
+            put_varint(&mut out, item.offset);
             match item.deleted {
-                None => put_number(&mut out, item.value_bytes as u64),
-                Some(last) => put_number(&mut out, item.segment.wrapping_sub(last)),
+                None => put_varint(&mut out, item.value_bytes as u64),
+                Some(last) => put_varint(&mut out, item.segment.wrapping_sub(last)),
             }
         }
         let tag = tag(page_key, &out);
@@ -124,10 +124,10 @@ fn decode_items<'a>(
     while !content.is_empty() {
         let head = take_bytes(&mut content, 1)?[0];
         let key = take_bytes(&mut content, usize::from(head & 0x7f))?;
-        let segment = take_number(&mut content)?;
-        let first = segment.wrapping_sub(take_number(&mut content)?);
-        let offset = take_number(&mut content)?;
-        let last = take_number(&mut content)?;
+        let segment = take_varint(&mut content)?;
+        let first = segment.wrapping_sub(take_varint(&mut content)?);
+        let offset = take_varint(&mut content)?;
+        let last = take_varint(&mut content)?;
         let (value_bytes, deleted) = match head & 0x80 {
             0 => (usize::try_from(last).ok()?, None),
             _ => (0, Some(segment.wrapping_sub(last))),
@@ -250,12 +250,12 @@ pub(super) fn each_item(
 
 /// Like [`each_item`] for all subjects, but visits each chunk of pages on another thread while
 /// reading the next. Reading and checking take about equally long, and both delay startup.
-pub(super) fn each_item_beside(
+pub(super) fn each_item_pipelined(
     db: &sled::Db,
     mut visit: impl FnMut(&[u8], &Item<&[u8]>) + Send,
 ) -> Result<u64, IndexError> {
     let mut pages = db.scan_prefix([PAGE_PREFIX]);
-    let mut read = || pages.by_ref().take(PAGES_IN_RUN).collect::<Result<Vec<_>, _>>();
+    let mut read = || pages.by_ref().take(PAGES_PER_CHUNK).collect::<Result<Vec<_>, _>>();
     let mut tags = 0u64;
     let mut run = read()?;
     while !run.is_empty() {
@@ -434,7 +434,11 @@ impl<'a> Draft<'a> {
     }
 
     /// Removes a tombstone that no longer hides any value.
-    pub(super) fn forget(&mut self, subject: &[u8], key: &[u8]) -> Result<(), IndexError> {
+    pub(super) fn remove_tombstone(
+        &mut self,
+        subject: &[u8],
+        key: &[u8],
+    ) -> Result<(), IndexError> {
         self.change(subject, key, |_| None)
     }
 
@@ -480,7 +484,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_round_trips_and_is_bound_to_its_key() {
+    fn page_round_trips_and_detects_wrong_key_or_bit_flip() {
         let item = |key: &[u8], deleted| Item {
             key: key.to_vec(),
             first: 3,
@@ -501,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_page_is_split_in_order() {
+    fn oversized_page_splits_in_key_order() {
         let item = |n: u32| Item {
             key: n.to_be_bytes().to_vec(),
             first: 1,

@@ -21,7 +21,7 @@ use super::error::{Failure, OpenError};
 use super::index::Meta;
 use super::limits::{SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN};
 use super::replay::{
-    IndexCheck, SegmentUsage, Segments, beginning, corrupt, index_failed, replay, validate,
+    IndexCheck, SegmentUsage, Segments, corrupt, index_failed, initial_meta, replay, validate,
 };
 use super::salvage::salvage;
 use super::segment::{Segment, Step, fresh_key, list_segments, segment_path};
@@ -80,19 +80,19 @@ pub(super) fn open(dir: &Path, options: StoreOptions) -> Result<(Store, OpenRepo
             max: SEGMENT_BYTES_MAX,
         });
     }
-    private_directory(dir, options.barrier)?;
+    ensure_private_directory(dir, options.barrier)?;
     let lock = take_lock(dir)?;
     let segments_dir = dir.join("segments");
-    private_directory(&segments_dir, options.barrier)?;
+    ensure_private_directory(&segments_dir, options.barrier)?;
     if options.salvage {
         salvage(dir, &segments_dir, options, lock)
     } else {
-        open_whole(dir, segments_dir, options, lock)
+        open_strict(dir, segments_dir, options, lock)
     }
 }
 
 /// Creates an owner-only directory, or restricts the permissions of an existing one.
-fn private_directory(dir: &Path, barrier: Barrier) -> Result<(), OpenError> {
+fn ensure_private_directory(dir: &Path, barrier: Barrier) -> Result<(), OpenError> {
     let parents = dir.ancestors().skip(1);
     let missing = parents
         .clone()
@@ -158,7 +158,7 @@ fn take_lock(dir: &Path) -> Result<File, OpenError> {
     Ok(file)
 }
 
-fn open_whole(
+fn open_strict(
     dir: &Path,
     segments_dir: PathBuf,
     options: StoreOptions,
@@ -198,7 +198,7 @@ fn open_whole(
     }
     let Some(head) = segments.values().next_back().cloned() else { return Err(missing(1)) };
     let end = match walked {
-        Some(walked) => settle_head(&head, walked, meta.as_ref(), &options)?,
+        Some(walked) => recover_head(&head, walked, meta.as_ref(), &options)?,
         None => HeadEnd {
             torn_bytes: 0,
             next_sequence: head.header.first_sequence,
@@ -222,9 +222,9 @@ fn open_whole(
         match validate(index.db(), found, &segments)
             .map_err(|error| index_failed(&index_dir, error))?
         {
-            IndexCheck::Sound(found) => sums = found,
-            IndexCheck::Useless(why) => (meta, reason) = (None, why),
-            IndexCheck::Beyond(path, offset) => {
+            IndexCheck::Valid(found) => sums = found,
+            IndexCheck::NeedsRebuild(why) => (meta, reason) = (None, why),
+            IndexCheck::SegmentTruncated(path, offset) => {
                 return Err(OpenError::Corrupt {
                     path,
                     offset,
@@ -251,7 +251,8 @@ fn open_whole(
             remove_directory(&index_dir)?;
             index = DurableSled::open(sled_config(&options), &index_dir, options.barrier)?;
             sums = SegmentUsage::default();
-            let (meta, _) = replay(&index, beginning(&segments), &segments, &mut sums, &mut None)?;
+            let (meta, _) =
+                replay(&index, initial_meta(&segments), &segments, &mut sums, &mut None)?;
             (meta, if created { IndexState::Fresh } else { IndexState::Rebuilt { reason } })
         }
     };
@@ -330,7 +331,7 @@ fn open_index(
         Ok((index, None)) => {
             Ok((index, None, if existed { "it holds no summary" } else { "it was missing" }))
         }
-        Err(error) if hopeless(&error) => Err(error.into()),
+        Err(error) if rebuild_would_fail(&error) => Err(error.into()),
         Err(_) => {
             remove_directory(dir)?;
             Ok((
@@ -343,7 +344,7 @@ fn open_index(
 }
 
 /// Returns whether rebuilding the index would fail with the same error.
-fn hopeless(error: &BarrierError) -> bool {
+fn rebuild_would_fail(error: &BarrierError) -> bool {
     let (BarrierError::Access { source, .. }
     | BarrierError::Sled { source: sled::Error::Io(source), .. }) = error
     else {
@@ -368,7 +369,7 @@ struct HeadWalk {
     /// Whether invalid data follows the last intact batch.
     broken: bool,
     /// Whether a later batch starts after the invalid data.
-    goes_on: bool,
+    has_later_batch: bool,
 }
 
 /// Scans all frames of the newest segment.
@@ -392,7 +393,7 @@ fn walk_head(head: &Segment) -> Result<HeadWalk, OpenError> {
     };
     let (end, next_sequence) = (walk.offset, walk.sequence);
     let goes_on = broken && walk.resynchronise()?;
-    Ok(HeadWalk { end, next_sequence, retired, broken, goes_on })
+    Ok(HeadWalk { end, next_sequence, retired, broken, has_later_batch: goes_on })
 }
 
 /// State of the newest segment after recovery, including the segments that it retires.
@@ -405,13 +406,13 @@ struct HeadEnd {
 /// Truncates a torn batch at the end of the newest segment. Batches are written one at a time, so
 /// it was never acknowledged, unless the index includes it or a later batch follows. Those cases
 /// are reported as corruption.
-fn settle_head(
+fn recover_head(
     head: &Segment,
     walked: HeadWalk,
     meta: Option<&Meta>,
     options: &StoreOptions,
 ) -> Result<HeadEnd, OpenError> {
-    let HeadWalk { end, next_sequence, retired, broken, goes_on } = walked;
+    let HeadWalk { end, next_sequence, retired, broken, has_later_batch: goes_on } = walked;
     let acknowledged = meta.filter(|meta| meta.segment == head.id()).map_or(0, |meta| meta.offset);
     let mut torn_bytes = 0;
     if broken {

@@ -26,11 +26,12 @@ impl Store {
             items.extend(page.items.into_iter().filter(|item| item.deleted.is_none()));
         }
         items.sort_unstable_by_key(|item| (item.segment, item.offset));
-        let places: Vec<RecordLocation> = items.iter().map(|item| place(subject, item)).collect();
+        let places: Vec<RecordLocation> =
+            items.iter().map(|item| record_location(subject, item)).collect();
         let mut values = Values::with_capacity(items.len());
         let mut items = items.into_iter();
         let segment = |id| self.segment(id);
-        read_places(&places, segment, |_, found| {
+        read_locations(&places, segment, |_, found| {
             let Some(item) = items.next() else { return Ok(()) };
             let record =
                 found.and_then(|(segment, bytes)| read_item(segment, subject, &item, bytes));
@@ -73,7 +74,7 @@ impl Store {
             let mut places: Vec<RecordLocation> = Vec::new();
             let look = index::each_item(self.index.db(), subject, |subject, item| {
                 if item.deleted.is_none() {
-                    places.push(place(subject, item));
+                    places.push(record_location(subject, item));
                 }
             });
             look.map_err(|error| self.index_error(error))?;
@@ -81,7 +82,7 @@ impl Store {
         };
         places.sort_unstable();
         let segment = |id: u64| segments.get(&id).cloned();
-        read_places(&places, segment, |&(id, offset, _), found| {
+        read_locations(&places, segment, |&(id, offset, _), found| {
             let record = found
                 .and_then(|(segment, bytes)| Record::decode(&segment.header.key, offset, bytes));
             match (record, segments.get(&id)) {
@@ -99,22 +100,22 @@ impl Store {
     }
 }
 
-fn place<K: AsRef<[u8]>>(subject: &[u8], item: &Item<K>) -> RecordLocation {
+fn record_location<K: AsRef<[u8]>>(subject: &[u8], item: &Item<K>) -> RecordLocation {
     (item.segment, item.offset, index::item_bytes(subject, item) as usize)
 }
 
-fn end(place: &RecordLocation) -> u64 {
+fn end_offset(place: &RecordLocation) -> u64 {
     place.1 + place.2 as u64
 }
 
 /// Returns how many of the leading sorted locations can be coalesced into one read.
-fn run(places: &[RecordLocation]) -> usize {
+fn coalesced_count(places: &[RecordLocation]) -> usize {
     let mut count = 1;
     while let (Some(first), Some(last), Some(next)) =
         (places.first(), places.get(count - 1), places.get(count))
         && next.0 == first.0
-        && next.1.saturating_sub(end(last)) <= GAP_BYTES_MAX
-        && end(next).saturating_sub(first.1) <= RUN_BYTES_MAX
+        && next.1.saturating_sub(end_offset(last)) <= GAP_BYTES_MAX
+        && end_offset(next).saturating_sub(first.1) <= RUN_BYTES_MAX
     {
         count += 1;
     }
@@ -123,7 +124,7 @@ fn run(places: &[RecordLocation]) -> usize {
 
 /// Calls `visit` for each location in order, with its segment and bytes, or `None` if they are
 /// unavailable.
-fn read_places(
+fn read_locations(
     mut places: &[RecordLocation],
     segment: impl Fn(u64) -> Option<Arc<Segment>>,
     mut visit: impl FnMut(&RecordLocation, Option<(&Segment, &[u8])>) -> Result<(), ReadError>,
@@ -133,8 +134,8 @@ fn read_places(
         if held.as_ref().is_none_or(|held| held.id() != id) {
             held = segment(id);
         }
-        let (now, later) = places.split_at(run(places));
-        let bytes = now.iter().map(end).max().unwrap_or(start) - start;
+        let (now, later) = places.split_at(coalesced_count(places));
+        let bytes = now.iter().map(end_offset).max().unwrap_or(start) - start;
         let read = held.as_ref().map(|held| held.read(start, bytes as usize)).transpose()?;
         match (read.flatten(), &held) {
             (Some(read), Some(held)) => {
@@ -163,13 +164,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_lies_close_together_is_one_run() {
+    fn nearby_records_coalesce_into_one_read() {
         let gap = GAP_BYTES_MAX;
-        assert_eq!(run(&[(1, 0, 10)]), 1);
-        assert_eq!(run(&[(1, 0, 10), (1, 10, 5), (1, 15 + gap, 1), (1, 17 + 2 * gap, 1)]), 3);
-        assert_eq!(run(&[(1, 0, 10), (2, 10, 5)]), 1);
+        assert_eq!(coalesced_count(&[(1, 0, 10)]), 1);
+        assert_eq!(
+            coalesced_count(&[(1, 0, 10), (1, 10, 5), (1, 15 + gap, 1), (1, 17 + 2 * gap, 1)]),
+            3
+        );
+        assert_eq!(coalesced_count(&[(1, 0, 10), (2, 10, 5)]), 1);
         let far = RUN_BYTES_MAX as usize;
-        assert_eq!(run(&[(1, 0, far - 1), (1, far as u64 - 1, 1), (1, far as u64, 1)]), 2);
-        assert_eq!(run(&[(1, 0, 2 * far), (1, 2 * far as u64, 1)]), 1);
+        assert_eq!(
+            coalesced_count(&[(1, 0, far - 1), (1, far as u64 - 1, 1), (1, far as u64, 1)]),
+            2
+        );
+        assert_eq!(coalesced_count(&[(1, 0, 2 * far), (1, 2 * far as u64, 1)]), 1);
     }
 }

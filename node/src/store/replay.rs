@@ -35,10 +35,10 @@ impl SegmentUsage {
 
 /// Result of validating the whole index.
 pub(super) enum IndexCheck {
-    Sound(SegmentUsage),
-    Useless(&'static str),
+    Valid(SegmentUsage),
+    NeedsRebuild(&'static str),
     /// The index points past the end of a segment.
-    Beyond(PathBuf, u64),
+    SegmentTruncated(PathBuf, u64),
 }
 
 /// Validates the whole index: page checksums, their sum, and that every location lies within an
@@ -50,7 +50,7 @@ pub(super) fn validate(
 ) -> Result<IndexCheck, IndexError> {
     let (mut sums, mut items) = (SegmentUsage::default(), 0u64);
     let (mut absent, mut beyond) = (!segments.contains_key(&meta.segment), None);
-    let look = index::each_item_beside(db, |subject, item| {
+    let look = index::each_item_pipelined(db, |subject, item| {
         let bytes = index::item_bytes(subject, item);
         *sums.used.entry(item.segment).or_default() += bytes;
         match item.deleted {
@@ -67,21 +67,21 @@ pub(super) fn validate(
     });
     let fingerprint = match look {
         Ok(fingerprint) => fingerprint,
-        Err(IndexError::Damaged) => return Ok(IndexCheck::Useless("a page of it is damaged")),
+        Err(IndexError::Damaged) => return Ok(IndexCheck::NeedsRebuild("a page of it is damaged")),
         Err(error) => return Err(error),
     };
     Ok(match beyond {
         _ if fingerprint != meta.fingerprint || items != meta.items => {
-            IndexCheck::Useless("pages of it are missing")
+            IndexCheck::NeedsRebuild("pages of it are missing")
         }
-        _ if absent => IndexCheck::Useless("it is older than the segments"),
-        Some((path, offset)) => IndexCheck::Beyond(path, offset),
-        None => IndexCheck::Sound(sums),
+        _ if absent => IndexCheck::NeedsRebuild("it is older than the segments"),
+        Some((path, offset)) => IndexCheck::SegmentTruncated(path, offset),
+        None => IndexCheck::Valid(sums),
     })
 }
 
 /// Returns the metadata of an empty index, positioned at the start of the first segment.
-pub(super) fn beginning(segments: &Segments) -> Meta {
+pub(super) fn initial_meta(segments: &Segments) -> Meta {
     let first = segments.values().next();
     Meta {
         segment: first.map_or(0, |segment| segment.id()),

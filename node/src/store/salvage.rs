@@ -10,7 +10,7 @@ use super::barrier::{Barrier, DurableSled};
 use super::codec::Record;
 use super::error::{Failure, OpenError};
 use super::open::{Damage, IndexState, OpenReport, assemble, remove_directory, sled_config};
-use super::replay::{SegmentUsage, Segments, beginning, replay};
+use super::replay::{SegmentUsage, Segments, initial_meta, replay};
 use super::segment::{Segment, Step, list_segments, segment_path};
 use super::{Store, StoreOptions};
 
@@ -72,7 +72,7 @@ pub(super) fn salvage(
     }
     let mut sums = SegmentUsage::default();
     let mut damage = Some(damage);
-    let (meta, _) = replay(&index, beginning(&segments), &segments, &mut sums, &mut damage)?;
+    let (meta, _) = replay(&index, initial_meta(&segments), &segments, &mut sums, &mut damage)?;
     let report = OpenReport {
         created: false,
         index: IndexState::Rebuilt { reason: "salvage never uses the old one" },

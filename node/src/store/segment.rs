@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::barrier::{Barrier, sync_directory};
 use super::codec::{
     FRAME_OPENING_BYTES, FrameHeader, HEADER_FIXED_BYTES, Header, HeaderError, Record,
-    find_frame_magic, frame_holds,
+    find_frame_magic, verify_frame,
 };
 use super::error::{Failure, OpenError};
 use super::limits::FRAME_BODY_BYTES_MAX;
@@ -260,14 +260,14 @@ impl<'a> Walk<'a> {
         if offset == segment.length() {
             return Ok(Step::End);
         }
-        let Some(opening) = self.opening()? else { return Ok(Step::Broken) };
+        let Some(opening) = self.frame_header()? else { return Ok(Step::Broken) };
         if opening.sequence != self.sequence {
             return Ok(Step::Broken);
         }
         let Some(frame) = self.window.get(offset, opening.frame_bytes())? else {
             return Ok(Step::Broken);
         };
-        if !frame_holds(&segment.header.key, offset, frame) {
+        if !verify_frame(&segment.header.key, offset, frame) {
             return Ok(Step::Broken);
         }
         self.offset += opening.frame_bytes() as u64;
@@ -279,7 +279,7 @@ impl<'a> Walk<'a> {
         }))
     }
 
-    fn opening(&mut self) -> Result<Option<FrameHeader>, Failure> {
+    fn frame_header(&mut self) -> Result<Option<FrameHeader>, Failure> {
         let (key, offset) = (self.window.segment.header.key, self.offset);
         let bytes = self.window.get(offset, FRAME_OPENING_BYTES)?;
         Ok(bytes.and_then(|bytes| FrameHeader::decode(&key, offset, bytes)))

@@ -7,7 +7,7 @@ use hundi_ledger::request::PaymentRequest;
 /// Starts an enrolled device with a nonexistent D-Bus address, so that it finds no adapter.
 fn enrolled(parent: &std::path::Path, name: &str, bank: &TestBank, args: &[&str]) -> Device {
     let mut device = Device::new(parent, name, bank);
-    device.set("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nowhere/bus");
+    device.set_env("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nowhere/bus");
     let grants = bank.write_grants(&device);
     device.start(args);
     device.json(&["import", grants.to_str().unwrap()]);
@@ -15,7 +15,7 @@ fn enrolled(parent: &std::path::Path, name: &str, bank: &TestBank, args: &[&str]
 }
 
 #[test]
-fn without_an_adapter_it_is_said_and_everything_else_goes_on() {
+fn missing_adapter_is_reported_and_network_payment_works() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let ravi = enrolled(dir.path(), "ravi", &bank, &["--ble", "hci7", "--gatt-only"]);
@@ -23,7 +23,7 @@ fn without_an_adapter_it_is_said_and_everything_else_goes_on() {
     let status = ravi.await_json(&["status"], |status| status["bluetooth"]["state"] == "off");
     let reason = status["bluetooth"]["reason"].as_str().unwrap();
     assert!(reason.contains("D-Bus"), "{reason}");
-    let told = ravi.refused(&["request", "12.50", "--ble"], 3);
+    let told = ravi.expect_failure(&["request", "12.50", "--ble"], 3);
     assert!(told.contains(reason), "{told}");
 
     let uri = ravi.json(&["request", "12.50"])["uri"].as_str().unwrap().to_owned();
@@ -32,20 +32,20 @@ fn without_an_adapter_it_is_said_and_everything_else_goes_on() {
 }
 
 #[test]
-fn a_device_without_bluetooth_says_how_to_have_it() {
+fn bluetooth_options_require_ble_flag() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let device = enrolled(dir.path(), "ravi", &bank, &[]);
     assert!(device.json(&["status"])["bluetooth"].is_null());
-    let told = device.refused(&["request", "12.50", "--ble"], 1);
+    let told = device.expect_failure(&["request", "12.50", "--ble"], 1);
     assert!(told.contains("run --ble"), "{told}");
-    let told = device.refused(&["run", "--gatt-only"], 2);
+    let told = device.expect_failure(&["run", "--gatt-only"], 2);
     assert!(told.contains("--ble"), "{told}");
 }
 
 /// A payer without Bluetooth can still pay a request that offers it, and is told how to enable it.
 #[test]
-fn a_payer_without_bluetooth_is_told_that_the_payee_is_near() {
+fn payer_without_bluetooth_is_advised_to_enable_it() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let ravi = enrolled(dir.path(), "ravi", &bank, &[]);

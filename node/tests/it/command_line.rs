@@ -23,7 +23,7 @@ fn address(device: &Device) -> String {
 }
 
 #[test]
-fn two_devices_pay_each_other_and_a_file_carries_it_on() {
+fn pay_refund_and_export_work_end_to_end() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let asha = enrolled(dir.path(), "asha", &bank);
@@ -50,14 +50,14 @@ fn two_devices_pay_each_other_and_a_file_carries_it_on() {
         let rows = history["payments"].as_array().unwrap();
         rows.iter().any(|row| row["id"] == *refund && row["amount_minor"] == 250)
     });
-    assert!(ravi.refused(&["refund", id, "10.01"], 1).contains("at most 10.00 INR"));
+    assert!(ravi.expect_failure(&["refund", id, "10.01"], 1).contains("at most 10.00 INR"));
     assert!(
-        ravi.refused(&["refund", id, "2.50"], 1).contains("--again"),
+        ravi.expect_failure(&["refund", id, "2.50"], 1).contains("--again"),
         "typed twice, meant once"
     );
     let rest = String::from_utf8(ravi.run(&["refund", id]).stdout).unwrap();
     assert!(rest.starts_with("refunded 10.00 INR\n"), "{rest}");
-    assert!(ravi.refused(&["refund", id], 1).contains("already refunded"));
+    assert!(ravi.expect_failure(&["refund", id], 1).contains("already refunded"));
     asha.await_json(&["history"], |history| history["payments"].as_array().unwrap().len() == 3);
     let client = Client::find(&Home::open(&asha.dir).unwrap()).unwrap();
     let part = |after: &str| client.get::<History>(&format!("/v1/history?limit=2{after}")).unwrap();
@@ -79,7 +79,7 @@ fn two_devices_pay_each_other_and_a_file_carries_it_on() {
 }
 
 #[test]
-fn a_device_that_reaches_all_meets_whoever_comes() {
+fn reach_all_accepts_any_peer() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut first = Device::new(dir.path(), "first", &bank);
@@ -91,7 +91,7 @@ fn a_device_that_reaches_all_meets_whoever_comes() {
 }
 
 #[test]
-fn payments_survive_a_killed_daemon() {
+fn payment_survives_daemon_kill() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut asha = enrolled(dir.path(), "asha", &bank);
@@ -118,17 +118,18 @@ fn payments_survive_a_killed_daemon() {
 }
 
 #[test]
-fn wrong_input_is_told_apart_and_says_what_to_do() {
+fn invalid_input_gives_exit_code_and_advice() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let bare = Device::bare(dir.path(), "nobody");
-    assert!(bare.refused(&["balance"], 2).contains("run `init` first"));
+    assert!(bare.expect_failure(&["balance"], 2).contains("run `init` first"));
     assert!(
-        bare.refused(&["init", "--genesis", "/nowhere", "--bank", "1"], 2).contains("/nowhere")
+        bare.expect_failure(&["init", "--genesis", "/nowhere", "--bank", "1"], 2)
+            .contains("/nowhere")
     );
     let genesis = bank.write_genesis(dir.path());
     let genesis = genesis.to_str().unwrap();
-    let wrong_bank = bare.refused(&["init", "--genesis", genesis, "--bank", "9"], 2);
+    let wrong_bank = bare.expect_failure(&["init", "--genesis", genesis, "--bank", "9"], 2);
     assert!(
         wrong_bank.contains("no bank 9") && wrong_bank.contains("choose one of 1"),
         "{wrong_bank}"
@@ -137,80 +138,89 @@ fn wrong_input_is_told_apart_and_says_what_to_do() {
     std::fs::write(&junk, b"junk").unwrap();
     let junk = junk.to_str().unwrap();
     assert!(
-        bare.refused(&["init", "--genesis", junk, "--bank", "1"], 2)
+        bare.expect_failure(&["init", "--genesis", junk, "--bank", "1"], 2)
             .contains("not the genesis file")
     );
 
     let mut device = Device::new(dir.path(), "device", &bank);
-    assert!(device.refused(&["init", "--genesis", genesis, "--bank", "1"], 2).contains("already"));
-    assert!(device.refused(&["balance"], 3).contains("start it with `run`"));
-    assert!(device.refused(&["run", "--api", "192.0.2.1:1"], 2).contains("loopback"));
+    assert!(
+        device
+            .expect_failure(&["init", "--genesis", genesis, "--bank", "1"], 2)
+            .contains("already")
+    );
+    assert!(device.expect_failure(&["balance"], 3).contains("start it with `run`"));
+    assert!(device.expect_failure(&["run", "--api", "192.0.2.1:1"], 2).contains("loopback"));
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = taken.local_addr().unwrap().to_string();
-    assert!(device.refused(&["run", "--api", &taken, "--no-mdns"], 3).contains(&taken));
-    let told = device.refused(&["run", "--listen", &taken, "--no-mdns"], 3);
+    assert!(device.expect_failure(&["run", "--api", &taken, "--no-mdns"], 3).contains(&taken));
+    let told = device.expect_failure(&["run", "--listen", &taken, "--no-mdns"], 3);
     assert!(told.contains("cannot listen") && told.contains(&taken), "{told}");
-    device.refused(&["frobnicate"], 2);
+    device.expect_failure(&["frobnicate"], 2);
 
     device.start(&[]);
-    let second = device.refused(&["run", "--no-mdns"], 3);
+    let second = device.expect_failure(&["run", "--no-mdns"], 3);
     assert!(second.contains("in use by process"), "{second}");
-    assert!(device.refused(&["pay", "https://example.org"], 2).contains("not a payment request"));
+    assert!(
+        device.expect_failure(&["pay", "https://example.org"], 2).contains("not a payment request")
+    );
     for pasted in ["HUNDI:ABC", "\"HUNDI:ABC\"", "pay me: HUNDI:ABC"] {
-        assert!(device.refused(&["pay", pasted], 2).contains("damaged"), "{pasted}");
+        assert!(device.expect_failure(&["pay", pasted], 2).contains("damaged"), "{pasted}");
     }
-    assert!(device.refused(&["request", "1"], 2).contains("name the currency"), "no currency yet");
-    let enrol = device.refused(&["request", "1", "INR"], 1);
+    assert!(
+        device.expect_failure(&["request", "1"], 2).contains("name the currency"),
+        "no currency yet"
+    );
+    let enrol = device.expect_failure(&["request", "1", "INR"], 1);
     assert!(enrol.contains("not enrolled"), "{enrol}");
-    assert!(device.refused(&["import", junk], 2).contains("hundi"), "not a file of ours");
+    assert!(device.expect_failure(&["import", junk], 2).contains("hundi"), "not a file of ours");
 
     let grants = bank.write_grants(&device);
     device.json(&["import", grants.to_str().unwrap()]);
-    assert!(device.refused(&["request", "1.005"], 2).contains("2 decimals"));
-    assert!(device.refused(&["request", "1", "XQQ"], 2).contains("ISO 4217"));
-    assert!(device.refused(&["request", "-1"], 2).contains("-1"));
-    assert!(device.refused(&["refund", "00"], 2).contains("valid payment ID"));
+    assert!(device.expect_failure(&["request", "1.005"], 2).contains("2 decimals"));
+    assert!(device.expect_failure(&["request", "1", "XQQ"], 2).contains("ISO 4217"));
+    assert!(device.expect_failure(&["request", "-1"], 2).contains("-1"));
+    assert!(device.expect_failure(&["refund", "00"], 2).contains("valid payment ID"));
     let unknown = "00".repeat(32);
-    assert!(device.refused(&["refund", &unknown], 2).contains("history"));
+    assert!(device.expect_failure(&["refund", &unknown], 2).contains("history"));
 }
 
 #[test]
-fn requests_that_cannot_be_paid_are_refused_before_anything_is_signed() {
+fn unpayable_requests_are_rejected_before_signing() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut payer = Device::new(dir.path(), "payer", &bank);
     payer.start(&[]);
     let payee = enrolled(dir.path(), "payee", &bank);
     let uri = payee.json(&["request", "5"])["uri"].as_str().unwrap().to_owned();
-    assert!(payer.refused(&["pay", &uri], 1).contains("no offline limit"));
+    assert!(payer.expect_failure(&["pay", &uri], 1).contains("no offline limit"));
     let grants = bank.write_grants(&payer);
     payer.json(&["import", grants.to_str().unwrap()]);
 
     let request = PaymentRequest::parse(&uri).unwrap();
     let expired = PaymentRequest { expires: now() - 10, ..request.clone() };
-    assert!(payer.refused(&["pay", &expired.to_uri()], 1).contains("request expired"));
+    assert!(payer.expect_failure(&["pay", &expired.to_uri()], 1).contains("request expired"));
     let other = TestBank::new("another network").0.network.id();
     let elsewhere = PaymentRequest { network: other, ..request.clone() };
-    assert!(payer.refused(&["pay", &elsewhere.to_uri()], 1).contains("another network"));
+    assert!(payer.expect_failure(&["pay", &elsewhere.to_uri()], 1).contains("another network"));
     let large = payee.json(&["request", "600"])["uri"].as_str().unwrap().to_owned();
-    assert!(payer.refused(&["pay", &large], 1).contains("at most 500.00 INR"));
-    assert!(payee.refused(&["pay", &uri], 1).contains("your own request"));
+    assert!(payer.expect_failure(&["pay", &large], 1).contains("at most 500.00 INR"));
+    assert!(payee.expect_failure(&["pay", &uri], 1).contains("your own request"));
     assert_eq!(payer.json(&["balance"])["left_minor"], 100_000, "nothing was promised");
 }
 
 #[test]
-fn keys_that_others_can_read_are_refused() {
+fn world_readable_key_file_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let device = Device::new(dir.path(), "device", &TestBank::new("market"));
     let keys = device.dir.join("keys/author");
     std::fs::set_permissions(&keys, std::fs::Permissions::from_mode(0o644)).unwrap();
-    let told = device.refused(&["id"], 2);
+    let told = device.expect_failure(&["id"], 2);
     assert!(told.contains("chmod 600"), "{told}");
 }
 
 /// The shell does not expand `~` after `--dir=`, and an empty environment variable counts as unset.
 #[test]
-fn a_directory_is_found_as_people_write_it() {
+fn dir_option_expands_tilde_and_ignores_empty_variable() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let asha = Device::new(dir.path(), "asha", &bank);

@@ -82,7 +82,7 @@ impl Device {
     }
 
     /// Sets an environment variable for all later commands.
-    pub(crate) fn set(&mut self, name: &'static str, value: &'static str) {
+    pub(crate) fn set_env(&mut self, name: &'static str, value: &'static str) {
         self.environment.push((name, value));
     }
 
@@ -112,12 +112,12 @@ impl Device {
 
     /// Runs a command, asserts that it exits with `exit` and prints nothing on standard output, and
     /// returns its standard error.
-    pub(crate) fn refused(&self, args: &[&str], exit: i32) -> String {
+    pub(crate) fn expect_failure(&self, args: &[&str], exit: i32) -> String {
         let output = self.run(args);
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(exit), "{args:?}: {told}");
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(exit), "{args:?}: {stderr}");
         assert!(output.stdout.is_empty(), "{args:?} prints on standard output");
-        told
+        stderr
     }
 
     /// Starts the daemon and waits until it responds.

@@ -24,7 +24,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[test]
-fn no_key_leaves_its_file_and_a_restored_backup_signs_nothing() {
+fn keys_never_leak_and_restored_backup_cannot_sign() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut device = Device::new(dir.path(), "device", &bank);
@@ -66,7 +66,7 @@ fn no_key_leaves_its_file_and_a_restored_backup_signs_nothing() {
     let genesis = restored.dir.join("genesis");
     let init = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
     for args in [&["id"][..], &["run", "--no-mdns"], &init] {
-        let told = restored.refused(args, 2);
+        let told = restored.expect_failure(args, 2);
         assert!(told.contains("never in a backup") && told.contains("another directory"), "{told}");
     }
 }

@@ -33,7 +33,7 @@ fn request(bank: &Issuer, seed: u8) -> (PaymentRequest, String) {
 }
 
 #[test]
-fn bare_code_takes_only_its_own_payees_intact_card() {
+fn bare_code_inherits_only_matching_payee_name() {
     let bank = Issuer::new("links");
     let ((request, named), (_, other)) = (request(&bank, 1), request(&bank, 2));
     let code = request.to_uri();

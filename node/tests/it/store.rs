@@ -48,14 +48,14 @@ fn segment_files(dir: &Path) -> Vec<PathBuf> {
     files
 }
 
-fn flip(path: &Path, at: u64) {
+fn flip_bit(path: &Path, at: u64) {
     let mut bytes = fs::read(path).unwrap();
     bytes[at as usize] ^= 0x10;
     fs::write(path, bytes).unwrap();
 }
 
 #[test]
-fn what_was_put_is_there_after_reopening() {
+fn writes_persist_across_reopen() {
     let dir = tempfile::tempdir().unwrap();
     let (store, report) = open(dir.path());
     assert!(report.created);
@@ -79,7 +79,7 @@ fn what_was_put_is_there_after_reopening() {
 }
 
 #[test]
-fn a_subject_with_many_keys_is_kept_and_emptied() {
+fn large_subject_is_stored_and_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     let key = |n: u32| (n.wrapping_mul(2_654_435_761)).to_be_bytes();
@@ -98,7 +98,7 @@ fn a_subject_with_many_keys_is_kept_and_emptied() {
 }
 
 #[test]
-fn what_is_too_long_is_refused_and_the_store_stays_usable() {
+fn oversized_write_is_rejected_without_poisoning() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     let long = |n: usize| vec![1; n];
@@ -123,7 +123,7 @@ fn what_is_too_long_is_refused_and_the_store_stays_usable() {
 }
 
 #[test]
-fn a_second_opening_is_refused_with_the_holders_pid() {
+fn second_open_fails_with_lock_holder_pid() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     match Store::open(dir.path(), options()) {
@@ -137,7 +137,7 @@ fn a_second_opening_is_refused_with_the_holders_pid() {
 }
 
 #[test]
-fn only_the_owner_can_read_the_files() {
+fn store_files_are_owner_only() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("deep/store");
     let (store, _) = open(&path);
@@ -166,7 +166,7 @@ fn only_the_owner_can_read_the_files() {
 }
 
 #[test]
-fn a_missing_or_damaged_index_is_rebuilt() {
+fn missing_or_damaged_index_is_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..200u32 {
@@ -206,7 +206,7 @@ fn a_missing_or_damaged_index_is_rebuilt() {
 }
 
 #[test]
-fn an_older_index_is_brought_up_to_date() {
+fn stale_index_replays_newer_batches() {
     let dir = tempfile::tempdir().unwrap();
     let (index, copy) = (dir.path().join("index"), dir.path().join("copy"));
     let (store, _) = open(dir.path());
@@ -227,7 +227,7 @@ fn an_older_index_is_brought_up_to_date() {
 }
 
 #[test]
-fn an_index_from_before_compaction_is_not_believed() {
+fn index_older_than_compaction_is_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     let (index, copy) = (dir.path().join("index"), dir.path().join("copy"));
     let (store, _) = open(dir.path());
@@ -263,7 +263,7 @@ fn copy_directory(from: &Path, to: &Path) {
 }
 
 #[test]
-fn damage_is_named_and_salvage_reads_the_rest() {
+fn corruption_is_reported_and_salvage_reads_rest() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..60u8 {
@@ -271,7 +271,7 @@ fn damage_is_named_and_salvage_reads_the_rest() {
     }
     drop(store);
     let segment = segment_files(dir.path())[1].clone();
-    flip(&segment, 3000);
+    flip_bit(&segment, 3000);
 
     // With an intact index, the damage is reported on reading that record and by the check.
     let (store, _) = open(dir.path());
@@ -312,7 +312,7 @@ fn damage_is_named_and_salvage_reads_the_rest() {
 }
 
 #[test]
-fn a_missing_segment_is_named() {
+fn missing_segment_is_reported_by_path() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..60u8 {
@@ -344,7 +344,7 @@ fn a_missing_segment_is_named() {
 }
 
 #[test]
-fn a_value_that_looks_like_a_batch_does_not_pass_for_one() {
+fn value_imitating_frame_is_not_replayed() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     store.commit(&[put(b"s", b"1", b"one")]).unwrap();
@@ -367,7 +367,7 @@ fn a_value_that_looks_like_a_batch_does_not_pass_for_one() {
 }
 
 #[test]
-fn compaction_bounds_the_disk_and_loses_nothing() {
+fn compaction_bounds_disk_usage_without_data_loss() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     // Mix permanent keys with many that are overwritten, deleted and recreated.
@@ -396,7 +396,7 @@ fn compaction_bounds_the_disk_and_loses_nothing() {
 }
 
 #[test]
-fn deletes_do_not_pile_up_behind_an_old_segment() {
+fn tombstones_stay_bounded_despite_old_segment() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     for n in 0..14u8 {
@@ -414,7 +414,7 @@ fn deletes_do_not_pile_up_behind_an_old_segment() {
 }
 
 #[test]
-fn reads_beside_commits_and_compaction_find_everything() {
+fn concurrent_reads_find_all_keys_during_compaction() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     let fixed: Vec<_> = (0..30u8).map(|n| put(b"fixed", &[n], &[n; 500])).collect();

@@ -24,7 +24,7 @@ enum Action {
     Tear(u8),
 }
 
-fn a_write() -> impl Strategy<Value = Write> {
+fn write_strategy() -> impl Strategy<Value = Write> {
     let subject =
         prop_oneof![Just(vec![]), prop::collection::vec(0u8..3, 1..3), Just(vec![255; 64])];
     let key = prop_oneof![prop::collection::vec(0u8..4, 0..3), Just(vec![255; 64])];
@@ -37,9 +37,9 @@ fn a_write() -> impl Strategy<Value = Write> {
     })
 }
 
-fn an_action() -> impl Strategy<Value = Action> {
+fn action_strategy() -> impl Strategy<Value = Action> {
     prop_oneof![
-        10 => prop::collection::vec(a_write(), 0..8).prop_map(Action::Commit),
+        10 => prop::collection::vec(write_strategy(), 0..8).prop_map(Action::Commit),
         3 => (0u64..100_000).prop_map(Action::Compact),
         2 => Just(Action::Reopen),
         1 => Just(Action::LoseIndex),
@@ -71,7 +71,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
     #[test]
-    fn a_store_is_a_map(actions in prop::collection::vec(an_action(), 1..50)) {
+    fn store_matches_map_model(actions in prop::collection::vec(action_strategy(), 1..50)) {
         let dir = tempfile::tempdir().unwrap();
         let mut store = Store::open(dir.path(), options()).unwrap().0;
         let mut model = Contents::new();
@@ -151,7 +151,7 @@ fn three_batches(dir: &Path) -> (Contents, PathBuf, u64) {
 }
 
 #[test]
-fn a_tail_torn_at_any_byte_is_cut_off_whole() {
+fn torn_tail_is_truncated_to_batch_boundary() {
     let dir = tempfile::tempdir().unwrap();
     let (kept, path, start) = three_batches(dir.path());
     let whole = fs::read(&path).unwrap();
@@ -178,7 +178,7 @@ fn a_tail_torn_at_any_byte_is_cut_off_whole() {
 }
 
 #[test]
-fn an_acknowledged_batch_that_is_torn_is_damage() {
+fn truncated_acknowledged_batch_is_corruption() {
     let dir = tempfile::tempdir().unwrap();
     let (_, path, start) = three_batches(dir.path());
     let whole = fs::read(&path).unwrap();
@@ -197,7 +197,7 @@ fn an_acknowledged_batch_that_is_torn_is_damage() {
 }
 
 #[test]
-fn no_flipped_bit_is_read_as_something_else() {
+fn flipped_bits_are_detected_on_open() {
     let dir = tempfile::tempdir().unwrap();
     let (_, path, start) = three_batches(dir.path());
     let (store, _) = Store::open(dir.path(), options()).unwrap();
@@ -240,7 +240,7 @@ fn no_flipped_bit_is_read_as_something_else() {
 }
 
 #[test]
-fn a_damaged_closed_segment_never_yields_a_wrong_value() {
+fn damaged_closed_segment_never_returns_wrong_value() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = Store::open(dir.path(), options()).unwrap();
     for n in 0..20u8 {

@@ -48,7 +48,7 @@ fn config(bank: &TestBank, store: &Path) -> Config {
 }
 
 #[tokio::test]
-async fn who_stops_a_daemon_waits_until_it_has_ended() {
+async fn stop_waits_for_daemon_exit() {
     let bank = TestBank::new("stopped");
     let dir = tempfile::tempdir().unwrap();
     let config = config(&bank, &dir.path().join("store"));
@@ -59,7 +59,7 @@ async fn who_stops_a_daemon_waits_until_it_has_ended() {
 }
 
 #[tokio::test]
-async fn a_read_that_fails_ends_the_daemon_and_nothing_rests_on_it() {
+async fn store_read_error_fails_command_and_stops_daemon() {
     let bank = TestBank::new("unreadable");
     let dir = tempfile::tempdir().unwrap();
     let store = dir.path().join("store");

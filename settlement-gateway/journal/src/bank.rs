@@ -23,7 +23,7 @@ use crate::state::{Author, Case, Customer, EntryState, GrantState, State};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use hundi_ledger::found::DeterministicMap;
+use hundi_ledger::hash_map::DeterministicMap;
 use hundi_ledger::id::{BankNumber, Hash, PublicKey, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::Signed;

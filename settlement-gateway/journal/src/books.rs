@@ -11,7 +11,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::io::{Error, ErrorKind, Read, Result as IoResult, Write};
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::found::DeterministicMap;
+use hundi_ledger::hash_map::DeterministicMap;
 use hundi_ledger::money::{Amount, Currency};
 use indexmap::map::Entry;
 

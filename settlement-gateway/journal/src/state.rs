@@ -26,7 +26,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::found::{self, DeterministicMap};
+use hundi_ledger::hash_map::{self, DeterministicMap};
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey, RequestId, SealingKey, Serial};
 use hundi_ledger::limits::{CARRY_WINDOW, NAMES_DECIDED};
 use hundi_ledger::money::{Amount, Currency};

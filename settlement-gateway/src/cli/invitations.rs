@@ -17,7 +17,7 @@ use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, show};
-use hundi_node::paper::{escape, fill, in_all_languages};
+use hundi_node::printable::{escape, fill, in_all_languages};
 use hundi_node::qr;
 use std::fs::File;
 use std::path::PathBuf;

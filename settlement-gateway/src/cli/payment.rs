@@ -1,6 +1,6 @@
 //! Payment lookup commands: `payment` and `account payments`.
 
-use hundi_api::counter::{Payment, PaymentReviewState};
+use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_gateway::base::format::{show_moment, wallet_refusal_text};
 use hundi_gateway::base::payment_id::PaymentId;
 use hundi_gateway::dto::accounts::Account;

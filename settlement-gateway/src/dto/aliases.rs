@@ -1,7 +1,7 @@
 //! Payment aliases and payee look-ups.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_api::counter::Payee;
+use hundi_api::customer::Payee;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

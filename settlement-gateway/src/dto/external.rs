@@ -1,7 +1,7 @@
 //! External payments and their quotes: deposits, withdrawals, airtime, QR codes and exchange.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_api::counter::Place;
+use hundi_api::customer::Place;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 

@@ -1,7 +1,7 @@
 //! Guardians: customers who supervise the spending of wards, such as children or elderly parents.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_api::counter::Account;
+use hundi_api::customer::Account;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

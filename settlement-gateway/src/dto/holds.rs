@@ -3,7 +3,7 @@
 //!
 //! A hold is frozen if its terms (payee, payers and deadline) were lost from the database.
 
-use hundi_api::counter::MoneyRequestState;
+use hundi_api::customer::MoneyRequestState;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -3,7 +3,7 @@
 use super::mandates::ApprovalResponse;
 use super::offline_orders::OfflinePayment;
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_api::counter::Place;
+use hundi_api::customer::Place;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;

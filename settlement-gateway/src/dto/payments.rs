@@ -64,7 +64,7 @@ pub struct Payment {
     pub held_until: Option<u64>,
     /// For a payment held for risk review, or its refund, the status of the review.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub review: Option<hundi_api::counter::PaymentReviewState>,
+    pub review: Option<hundi_api::customer::PaymentReviewState>,
     /// The number of the voucher batch (sheet), if this payment funds, redeems or refunds vouchers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voucher: Option<u32>,

@@ -27,8 +27,8 @@ use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use hundi_node::api::described::Routes;
 use hundi_node::api::guard;
+use hundi_node::api::openapi::Routes;
 use std::sync::Arc;
 
 type App = State<Arc<Service>>;

@@ -19,7 +19,7 @@ use axum::RequestExt;
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use hundi_node::api::described::{File, Routes, Schemas};
+use hundi_node::api::openapi::{File, Routes, Schemas};
 use std::sync::{Arc, OnceLock};
 use utoipa::openapi::Deprecated;
 

@@ -6,7 +6,7 @@
 use crate::dto::refunds::PaymentStatus;
 use crate::service::error::Problem;
 use crate::service::posting::status;
-use hundi_node::api::described::{DescribeFn, Schemas};
+use hundi_node::api::openapi::{DescribeFn, Schemas};
 use serde_json::{Value, json};
 use utoipa::PartialSchema;
 use utoipa::openapi::path::OperationBuilder;

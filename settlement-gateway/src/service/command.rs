@@ -14,7 +14,7 @@ use crate::dto::change_requests::ApprovalReason;
 use crate::dto::staff::Role;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use hundi_node::api::described::{DescribeFn, File, describe_operation};
+use hundi_node::api::openapi::{DescribeFn, File, describe_operation};
 use hundi_node::named;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -29,7 +29,7 @@ use crate::dto::kill_switches::PaymentFeature;
 use crate::dto::risk::Risk;
 use crate::storage::db::compat::{self, ExpiringAmount, Profile, TOKENS, Token};
 use crate::storage::db::holders;
-use hundi_api::counter::{Payment, PaymentReviewState};
+use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_risk::DAY;

@@ -13,7 +13,7 @@ use crate::storage::db::mandate_log::Spend;
 use crate::storage::db::{Database, guardians, notes};
 use crate::storage::journal::{AccountRow, StoreError};
 use blake3::Hash;
-use hundi_api::counter::Holder as HolderResponse;
+use hundi_api::customer::Holder as HolderResponse;
 use hundi_journal::account::CustomerId;
 use std::sync::Arc;
 

@@ -12,7 +12,7 @@ use hundi_journal::grant::{EnrolError, IssueGrantError};
 use hundi_journal::loss::CloseCaseError;
 use hundi_journal::operation::OperateError;
 use hundi_ledger::money::{AmountError, Currency};
-use hundi_node::api::window::StaleCursor;
+use hundi_node::api::pagination::StaleCursor;
 use hundi_node::daemon::Stopped;
 use hundi_node::money::in_major_units;
 use serde_json::Value;

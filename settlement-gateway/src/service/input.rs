@@ -6,9 +6,9 @@ use axum::body::Bytes;
 use axum::extract::Query;
 use axum::extract::rejection::{JsonRejection, QueryRejection};
 use axum::http::Uri;
-use hundi_node::api::described::{self, DescribeRequest, DescribeResponse, Schemas};
 use hundi_node::api::guard;
 use hundi_node::api::object::Object;
+use hundi_node::api::openapi::{self, DescribeRequest, DescribeResponse, Schemas};
 use serde::de::DeserializeOwned;
 use std::marker::PhantomData;
 use utoipa::ToSchema;
@@ -29,7 +29,7 @@ pub(crate) struct OptionalBody<T>(PhantomData<T>);
 
 impl<T: ToSchema> DescribeRequest for OptionalBody<T> {
     fn describe(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {
-        described::optional_json_body::<T>(operation, schemas)
+        openapi::optional_json_body::<T>(operation, schemas)
     }
 }
 

@@ -28,7 +28,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Actor;
 use hundi_ledger::id::Hash;
 use hundi_ledger::money::Amount;
-use hundi_node::api::described::describe_operation;
+use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     let mut all = vec![

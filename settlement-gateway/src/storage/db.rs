@@ -65,7 +65,7 @@ pub(crate) mod vouchers;
 use super::journal::{AccountRow, JournalStore, StoreError};
 pub use copying::copy;
 pub(crate) use copying::copy_all;
-use hundi_api::people::Contact;
+use hundi_api::phone_wallet::Contact;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::codec;
 use hundi_ledger::id::PublicKey;

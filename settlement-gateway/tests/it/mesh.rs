@@ -16,7 +16,7 @@ use hundi_node::engine;
 use hundi_node::engine::ask;
 use hundi_node::engine::output::Published;
 use hundi_node::home::Home;
-use hundi_node::near::BoxName;
+use hundi_node::phone_listener::BoxName;
 use hundi_transports::conformance::PATIENCE;
 use hundi_transports::container;
 use serde_json::json;

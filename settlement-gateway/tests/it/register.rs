@@ -1,7 +1,7 @@
 //! A register of an earlier release opens whole. The file is in `testnet/released`; this test writes it where `KEEP` names a
 //! folder.
 
-use hundi_api::people::Contact;
+use hundi_api::phone_wallet::Contact;
 use hundi_gateway::storage::db::conformance::{
     assert_back_office_fixtures, assert_collection_fixtures, write_back_office_fixtures,
     write_collection_fixtures,

@@ -13,7 +13,7 @@ pub(crate) struct Paid {
     /// Net amount paid from the bank's guarantee, and booked as a claim on the double spender.
     pub(crate) guarantee: i128,
     /// Highest value that `reserve + guarantee` has ever reached.
-    pub(crate) most: i128,
+    pub(crate) peak: i128,
     /// Highest net debit of the first customer account that the entry debited. For a refund this is
     /// the amount moved; a reversal does not count as a second movement.
     pub(crate) balance: i128,
@@ -49,13 +49,13 @@ pub(crate) struct Release {
 
 /// Total movements on one spending grant's reserve.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct GrantBooks {
+pub(crate) struct ReserveTotals {
     /// Amount moved into the reserve to fund it.
     pub(crate) funded: i128,
     /// Net amount paid from the reserve for log entries.
     pub(crate) settled: i128,
     /// Whether a final (not provisional) payment was ever returned to the reserve.
-    pub(crate) came_back: bool,
+    pub(crate) has_returns: bool,
 }
 
 /// Balances and payment totals after a sequence of journal transactions.
@@ -63,7 +63,7 @@ pub(crate) struct GrantBooks {
 pub(crate) struct Books {
     pub(crate) balances: BTreeMap<(Account, [u8; 3]), i128>,
     pub(crate) paid: BTreeMap<[u8; 32], Paid>,
-    pub(crate) grants: BTreeMap<(Author, u16), GrantBooks>,
+    pub(crate) grants: BTreeMap<(Author, u16), ReserveTotals>,
     pub(crate) releases: Vec<Release>,
 }
 
@@ -103,7 +103,7 @@ impl Books {
         if transaction.entry.is_some() {
             grant.settled -= amount;
             let pending = sum(transaction, |account| matches!(account, Account::PendingIn(_)));
-            grant.came_back |= amount > 0 && pending == 0;
+            grant.has_returns |= amount > 0 && pending == 0;
         } else if amount > 0 {
             grant.funded += amount;
         } else {
@@ -140,7 +140,7 @@ impl Books {
         });
         paid.reserve += reserve;
         paid.guarantee += guarantee;
-        paid.most = paid.most.max(paid.total());
+        paid.peak = paid.peak.max(paid.total());
         paid.out = match paid.out {
             None => debited,
             Some((customer, out)) => {

@@ -28,7 +28,7 @@ pub(crate) struct Core {
     /// Set element (state hash) of each author.
     pub(crate) authors: BTreeMap<Author, [u8; 32]>,
     /// Authors with a valid grant, each with the window of entries that relays carry.
-    pub(crate) certified: BTreeMap<Author, Reach>,
+    pub(crate) certified: BTreeMap<Author, CarryWindow>,
     /// Authors with a valid grant and a double-spend proof against them.
     pub(crate) proven: BTreeSet<Author>,
     /// Number of log entries in the core set.
@@ -38,14 +38,14 @@ pub(crate) struct Core {
 /// The records that determine which of an author's entries relays carry. Other entries stay with
 /// their payees.
 #[derive(Default)]
-pub(crate) struct Reach {
+pub(crate) struct CarryWindow {
     /// Serials of the grants that are neither revoked nor expired.
     serials: BTreeSet<u16>,
     carry_to: u32,
     checkpoint: Option<Checkpoint>,
 }
 
-impl Reach {
+impl CarryWindow {
     /// Returns whether relays carry an entry with this header, or did until the bank decided it.
     pub(crate) fn covers(&self, header: &Header) -> bool {
         let last = if header.is_document() { WINDOW - 1 } else { self.carry_to };
@@ -79,7 +79,7 @@ fn keep<'a, Rank: Ord, T>(held: &mut Kept<'a, Rank, T>, rank: Rank, record: &'a 
 
 /// The records retained for one author.
 #[derive(Default)]
-struct Log<'a> {
+struct AuthorRecords<'a> {
     grants: BTreeMap<u16, Kept<'a, [u8; 32], Grant>>,
     checkpoint: Kept<'a, Version, Checkpoint>,
     /// The rank is reversed because the freeze with the lowest epoch is retained.
@@ -100,7 +100,8 @@ impl<'a> Banks<'a> {
     fn of(known: &'a DecodedFacts<'_>, items: &[ItemNumber]) -> Self {
         let mut banks = Self::default();
         for number in items {
-            if let Some(Item { id, record: Record::Certificate(record), .. }) = known.good(*number)
+            if let Some(Item { id, record: Record::Certificate(record), .. }) =
+                known.verified_item(*number)
             {
                 let of = banks.certificates.entry(record.bank).or_default();
                 let held = of.entry(record.number).or_insert((*id, record));
@@ -129,12 +130,12 @@ impl<'a> Banks<'a> {
     fn verifies(&self, known: &DecodedFacts<'_>, number: ItemNumber) -> bool {
         let named = known.item(number).and_then(|item| crate::known::certificate_of(&item.record));
         let held = named.and_then(|(bank, number)| self.certificates.get(&bank)?.get(&number));
-        held.is_some_and(|(id, _)| known.good_under(number, id))
+        held.is_some_and(|(id, _)| known.verifies_under(number, id))
     }
 
     /// Returns whether a record signed under `certificate` at `epoch` is effective, that is, not
     /// revoked by a later certificate. See "Who may sign" in the specification.
-    fn honour(&self, bank: u16, certificate: u16, epoch: u32) -> bool {
+    fn is_effective(&self, bank: u16, certificate: u16, epoch: u32) -> bool {
         let later = self.certificates.get(&bank).into_iter().flatten();
         let mut bounds = later
             .filter(|(number, _)| **number > certificate)
@@ -145,7 +146,9 @@ impl<'a> Banks<'a> {
 
     fn time(&self, bank: u16) -> u32 {
         match self.bulletins.get(&bank) {
-            Some(Some((_, held))) if self.honour(bank, held.certificate, held.epoch) => held.time,
+            Some(Some((_, held))) if self.is_effective(bank, held.certificate, held.epoch) => {
+                held.time
+            }
             _ => 0,
         }
     }
@@ -163,14 +166,16 @@ impl<'a> Banks<'a> {
     }
 }
 
-impl<'a> Log<'a> {
-    fn take(&mut self, banks: &Banks<'_>, id: [u8; 32], record: &'a Record) {
+impl<'a> AuthorRecords<'a> {
+    fn add_record(&mut self, banks: &Banks<'_>, id: [u8; 32], record: &'a Record) {
         match record {
             Record::Grant(grant) => keep(self.grants.entry(grant.serial).or_default(), id, grant),
             Record::Checkpoint(one) => {
                 keep(&mut self.checkpoint, (one.certificate, one.number, id), one);
             }
-            Record::Freeze(one) if banks.honour(one.author.bank, one.certificate, one.epoch) => {
+            Record::Freeze(one)
+                if banks.is_effective(one.author.bank, one.certificate, one.epoch) =>
+            {
                 keep(&mut self.freeze, std::cmp::Reverse((one.epoch, id)), one);
             }
             Record::Proof(_) => self.proven = true,
@@ -194,25 +199,26 @@ impl<'a> Log<'a> {
 
     fn in_force(banks: &Banks<'_>, grant: &Grant) -> bool {
         let bank = grant.author.bank;
-        banks.honour(bank, grant.certificate, grant.epoch) && grant.claim_until >= banks.time(bank)
+        banks.is_effective(bank, grant.certificate, grant.epoch)
+            && grant.claim_until >= banks.time(bank)
     }
 
-    fn reach(&self, banks: &Banks<'_>) -> Reach {
+    fn carry_window(&self, banks: &Banks<'_>) -> CarryWindow {
         let in_force = self.grants().filter(|(_, grant)| Self::in_force(banks, grant));
         let serials = in_force.map(|(_, grant)| grant.serial).collect();
         let checkpoint = self.checkpoint(banks).cloned();
-        Reach { serials, carry_to: self.carry_to(banks), checkpoint }
+        CarryWindow { serials, carry_to: self.carry_to(banks), checkpoint }
     }
 
     fn checkpoint(&self, banks: &Banks<'_>) -> Option<&'a Checkpoint> {
         let held = self.checkpoint.as_ref().map(|(_, held)| *held);
-        held.filter(|one| banks.honour(one.author.bank, one.certificate, one.epoch))
+        held.filter(|one| banks.is_effective(one.author.bank, one.certificate, one.epoch))
     }
 
     fn carry_to(&self, banks: &Banks<'_>) -> u32 {
-        let effective = self
-            .grants()
-            .filter(|(_, grant)| banks.honour(grant.author.bank, grant.certificate, grant.epoch));
+        let effective = self.grants().filter(|(_, grant)| {
+            banks.is_effective(grant.author.bank, grant.certificate, grant.epoch)
+        });
         let carried = effective.map(|(_, grant)| grant.carry_to);
         carried.chain(self.checkpoint(banks).map(|one| one.carry_to)).max().unwrap_or(0)
     }
@@ -270,14 +276,14 @@ impl<'a> Log<'a> {
 pub(crate) fn join(known: &DecodedFacts<'_>, items: &[ItemNumber]) -> Core {
     let network = &known.network.id;
     let banks = Banks::of(known, items);
-    let mut logs: BTreeMap<Author, Log<'_>> = BTreeMap::new();
+    let mut logs: BTreeMap<Author, AuthorRecords<'_>> = BTreeMap::new();
     for number in items {
-        let Some(item) = known.good(*number) else { continue };
+        let Some(item) = known.verified_item(*number) else { continue };
         let by_bank = crate::known::certificate_of(&item.record).is_some();
         if let Some(author) = item.author()
             && (!by_bank || banks.verifies(known, *number))
         {
-            logs.entry(author).or_default().take(&banks, item.id, &item.record);
+            logs.entry(author).or_default().add_record(&banks, item.id, &item.record);
         }
     }
     let mut core = Core {
@@ -290,7 +296,7 @@ pub(crate) fn join(known: &DecodedFacts<'_>, items: &[ItemNumber]) -> Core {
     };
     for (author, mut log) in logs {
         log.trim();
-        let reach = log.reach(&banks);
+        let reach = log.carry_window(&banks);
         if reach.serials.is_empty() {
             continue;
         }

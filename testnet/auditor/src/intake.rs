@@ -15,15 +15,15 @@ use crate::books::{Books, Paid};
 use crate::contradiction::contradict;
 use crate::facts::{Arrival, BankFacts};
 use crate::known::DecodedFacts;
-use crate::opening::Opening;
+use crate::opening::Decryptor;
 use crate::records::{Author, CLOSE, Entry, Grant, PAYMENT, REFUND, Record, SignedHeader};
 use crate::sealing::{Closed, Plaintext};
-pub(crate) use receipts::{Receipts, Told};
+pub(crate) use receipts::{Receipts, ReceivedVerdict};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The outcome that the specification requires for a log entry when the bank decides it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Due {
+pub(crate) enum Expectation {
     /// The entry must be paid in full from the reserve.
     Paid,
     /// The entry must never be paid, for the given reason.
@@ -32,7 +32,7 @@ pub(crate) enum Due {
     /// small.
     Contested,
     /// The specification allows the bank to pay or not.
-    Open,
+    Unspecified,
 }
 
 /// A log entry that reached the bank, with its expected outcome.
@@ -42,7 +42,7 @@ pub(crate) struct Decision<'a> {
     pub(crate) arrival: &'a Arrival,
     pub(crate) grant: Option<&'a Grant>,
     pub(crate) plaintext: Option<Plaintext>,
-    pub(crate) due: Due,
+    pub(crate) due: Expectation,
 }
 
 impl Decision<'_> {
@@ -53,7 +53,7 @@ impl Decision<'_> {
 
     /// Returns the amount of a refund that is paid from its author's account balance instead of a
     /// grant.
-    pub(crate) fn beside_the_grant(&self) -> Option<u64> {
+    pub(crate) fn refund_from_balance(&self) -> Option<u64> {
         match (&self.plaintext, self.entry.header.amount) {
             (Some(Plaintext::Refund { sum, .. }), 0) => Some(*sum),
             _ => None,
@@ -61,8 +61,8 @@ impl Decision<'_> {
     }
 
     /// Returns the most that the bank may pay for this entry.
-    pub(crate) fn worth(&self) -> u64 {
-        self.beside_the_grant().unwrap_or(self.entry.header.amount)
+    pub(crate) fn payable_max(&self) -> u64 {
+        self.refund_from_balance().unwrap_or(self.entry.header.amount)
     }
 
     /// Returns the highest amount that the journal has ever shown as paid for this entry.
@@ -70,7 +70,7 @@ impl Decision<'_> {
         let paid = books.paid(&self.entry.id);
         // Only a refund pays from an account balance. For other entries, such a debit reverses the
         // payment.
-        paid.most + self.beside_the_grant().map_or(0, |_| paid.balance)
+        paid.peak + self.refund_from_balance().map_or(0, |_| paid.balance)
     }
 }
 
@@ -85,7 +85,7 @@ pub(crate) struct Case {
 
 /// The time at which a bank first held two contradicting headers of an author.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Found {
+pub(crate) struct Detection {
     pub(crate) step: u64,
     pub(crate) clock_s: u32,
 }
@@ -102,7 +102,7 @@ pub(crate) struct Intake<'a> {
     /// Double spends in money logs, by author and grant serial, as known at the end of the run.
     pub(crate) cases: BTreeMap<(Author, u16), Case>,
     /// Authors with contradicting headers in any entry class, and when the bank first held them.
-    pub(crate) contradicted: BTreeMap<Author, Found>,
+    pub(crate) contradicted: BTreeMap<Author, Detection>,
     /// Arrival step and final spending total of each grant's first close entry.
     pub(crate) closes: BTreeMap<(Author, u16), (u64, u64)>,
 }
@@ -114,7 +114,7 @@ impl<'a> Intake<'a> {
             known,
             bank,
             books,
-            opening: Opening::new(&known.network.id, bank),
+            opening: Decryptor::new(&known.network.id, bank),
             logs: BTreeMap::new(),
             placed: BTreeMap::new(),
             waiting: BTreeMap::new(),
@@ -129,8 +129,8 @@ impl<'a> Intake<'a> {
                 closes: BTreeMap::new(),
             },
         };
-        bank.arrivals.iter().for_each(|arrival| replay.take(arrival));
-        replay.give_up();
+        bank.arrivals.iter().for_each(|arrival| replay.handle_arrival(arrival));
+        replay.reject_undecrypted();
         replay.intake
     }
 
@@ -143,7 +143,7 @@ impl<'a> Intake<'a> {
 
     /// Returns a double spender's grants whose reserves stay locked for its payees: the non-bearer
     /// grants that were still in their claim period at detection.
-    pub(crate) fn kept(&self, author: Author) -> impl Iterator<Item = &'a Grant> + '_ {
+    pub(crate) fn locked_grants(&self, author: Author) -> impl Iterator<Item = &'a Grant> + '_ {
         let found = self.contradicted.get(&author);
         let grants = self.grants.range((author, 1)..=(author, u16::MAX)).map(|(_, grant)| *grant);
         grants.filter(move |grant| {
@@ -160,10 +160,11 @@ impl<'a> Intake<'a> {
 
 /// Returns a bank's grants by author and serial. [`crate::rules::bank_records`] reports duplicates.
 fn grants<'a>(known: &'a DecodedFacts<'_>, bank: &BankFacts) -> BTreeMap<(Author, u16), &'a Grant> {
-    let signed = bank.signed.iter().filter_map(|number| match &known.good(*number)?.record {
-        Record::Grant(grant) => Some(((grant.author, grant.serial), grant)),
-        _ => None,
-    });
+    let signed =
+        bank.signed.iter().filter_map(|number| match &known.verified_item(*number)?.record {
+            Record::Grant(grant) => Some(((grant.author, grant.serial), grant)),
+            _ => None,
+        });
     signed.collect()
 }
 
@@ -197,7 +198,7 @@ impl Log {
 
 /// The spending interval of a decided entry, with the amount finally (not provisionally) paid for
 /// it.
-struct Placed {
+struct DecidedInterval {
     end: u64,
     amount: u64,
     paid: i128,
@@ -207,9 +208,9 @@ struct Replay<'a, 'b, 'c> {
     known: &'a DecodedFacts<'b>,
     bank: &'a BankFacts,
     books: &'c Books,
-    opening: Opening<'a>,
+    opening: Decryptor<'a>,
     logs: BTreeMap<Author, Log>,
-    placed: BTreeMap<(Author, u16), Vec<Placed>>,
+    placed: BTreeMap<(Author, u16), Vec<DecidedInterval>>,
     /// Entries whose bodies the bank cannot decrypt yet, with their arrivals, by entry id.
     waiting: BTreeMap<[u8; 32], (&'a Entry, &'a Arrival)>,
     /// Grants with an entry that waited for decryption. The specification does not define their
@@ -219,11 +220,11 @@ struct Replay<'a, 'b, 'c> {
 }
 
 impl<'a> Replay<'a, '_, '_> {
-    fn take(&mut self, arrival: &'a Arrival) {
-        let Some(item) = self.known.good(arrival.item) else { return };
+    fn handle_arrival(&mut self, arrival: &'a Arrival) {
+        let Some(item) = self.known.verified_item(arrival.item) else { return };
         match &item.record {
             Record::Proof(proof) if proof.author.bank == self.bank.number => {
-                self.note(arrival);
+                self.detect_contradictions(arrival);
             }
             Record::Receipt(receipt) => {
                 if let Some((key, statement)) = self.opening.receipt(receipt) {
@@ -237,7 +238,7 @@ impl<'a> Replay<'a, '_, '_> {
             Record::Entry(entry) if entry.header.author.bank == self.bank.number => {
                 let known = self.intake.decisions.contains_key(&entry.id);
                 if !known && !self.waiting.contains_key(&entry.id) {
-                    self.note(arrival);
+                    self.detect_contradictions(arrival);
                     self.decide(entry, arrival);
                 }
             }
@@ -246,14 +247,14 @@ impl<'a> Replay<'a, '_, '_> {
     }
 
     /// Compares an item's headers with the author's earlier ones and records any contradiction.
-    fn note(&mut self, arrival: &Arrival) {
+    fn detect_contradictions(&mut self, arrival: &Arrival) {
         for header in self.known.headers(arrival.item) {
             let author = header.header.author;
             let log = self.logs.entry(author).or_default();
             if !log.add(header) {
                 continue;
             }
-            let found = Found { step: arrival.step, clock_s: arrival.clock_s };
+            let found = Detection { step: arrival.step, clock_s: arrival.clock_s };
             self.intake.contradicted.entry(author).or_insert(found);
             for at in &log.contradicting {
                 let header = &log.headers[*at].header;
@@ -287,78 +288,81 @@ impl<'a> Replay<'a, '_, '_> {
             let close = (arrival.step, header.spent_total);
             self.intake.closes.entry((header.author, header.serial)).or_insert(close);
         }
-        let mut decision = Decision { entry, arrival, grant, plaintext, due: Due::Open };
-        decision.due = self.due(&decision);
-        self.place(entry);
+        let mut decision =
+            Decision { entry, arrival, grant, plaintext, due: Expectation::Unspecified };
+        decision.due = self.expectation(&decision);
+        self.record_interval(entry);
         self.intake.order.push(entry.id);
         self.intake.decisions.insert(entry.id, decision);
     }
 
     /// Marks entries that could never be decrypted as not payable.
-    fn give_up(&mut self) {
+    fn reject_undecrypted(&mut self) {
         for (id, (entry, arrival)) in std::mem::take(&mut self.waiting) {
             let header = &entry.header;
             let grant = self.intake.grants.get(&(header.author, header.serial)).copied();
-            let due = Due::Unpaid("nobody could open its body");
+            let due = Expectation::Unpaid("nobody could open its body");
             let decision = Decision { entry, arrival, grant, plaintext: None, due };
             self.intake.order.push(id);
             self.intake.decisions.insert(id, decision);
         }
     }
 
-    fn place(&mut self, entry: &Entry) {
-        let (header, paid) = (&entry.header, early(&self.books.paid(&entry.id)));
+    fn record_interval(&mut self, entry: &Entry) {
+        let (header, paid) = (&entry.header, paid_outright(&self.books.paid(&entry.id)));
         let placed = self.placed.entry((header.author, header.serial)).or_default();
-        placed.push(Placed { end: header.spent_total, amount: header.amount, paid });
+        placed.push(DecidedInterval { end: header.spent_total, amount: header.amount, paid });
     }
 
-    fn due(&self, decision: &Decision<'_>) -> Due {
+    fn expectation(&self, decision: &Decision<'_>) -> Expectation {
         let header = &decision.entry.header;
         if header.amount == 0 {
-            return self.due_without_amount(decision);
+            return self.zero_amount_expectation(decision);
         }
         if !matches!(header.kind, PAYMENT | REFUND) {
-            return Due::Unpaid("spends, but of a kind that no bank knows");
+            return Expectation::Unpaid("spends, but of a kind that no bank knows");
         }
         let Some(grant) = decision.grant else {
-            return Due::Unpaid("the bank signed no grant of that serial");
+            return Expectation::Unpaid("the bank signed no grant of that serial");
         };
         if decision.arrival.clock_s > grant.claim_until {
-            return Due::Unpaid("reached the bank after claim-until");
+            return Expectation::Unpaid("reached the bank after claim-until");
         }
         let Some(payee) = decision.payee() else {
-            return Due::Unpaid("its body says nothing");
+            return Expectation::Unpaid("its body says nothing");
         };
-        if let Some(reason) = self.intake.receipts.excludes(&decision.entry.id, payee) {
-            return Due::Unpaid(reason);
+        if let Some(reason) = self.intake.receipts.waiver_reason(&decision.entry.id, payee) {
+            return Expectation::Unpaid(reason);
         }
         if header.kind == REFUND {
-            return self.refund_due(decision).map_or(Due::Open, Due::Unpaid);
+            return self
+                .refund_rejection(decision)
+                .map_or(Expectation::Unspecified, Expectation::Unpaid);
         }
         let is_found = self.intake.contradicted.contains_key(&grant.author);
-        if is_found && grant.flags == 0 && belong_together(self.bank, grant.author, payee) {
+        if is_found && grant.flags == 0 && are_related(self.bank, grant.author, payee) {
             // A double spender's own and linked customers wait until all other payees are paid.
-            return Due::Contested;
+            return Expectation::Contested;
         }
-        if decision.arrival.clock_s == grant.claim_until || !self.plain(grant, header) {
-            return Due::Open;
+        if decision.arrival.clock_s == grant.claim_until || !self.within_terms(grant, header) {
+            return Expectation::Unspecified;
         }
         self.out_of_reserve(decision, grant)
     }
 
     /// Returns the expected outcome of a zero-amount entry. Only a refund can then move money.
-    fn due_without_amount(&self, decision: &Decision<'_>) -> Due {
+    fn zero_amount_expectation(&self, decision: &Decision<'_>) -> Expectation {
         match decision.plaintext {
-            Some(Plaintext::Refund { .. }) => {
-                self.refund_due(decision).map_or(Due::Open, Due::Unpaid)
-            }
-            _ => Due::Unpaid("promises nothing"),
+            Some(Plaintext::Refund { .. }) => self
+                .refund_rejection(decision)
+                .map_or(Expectation::Unspecified, Expectation::Unpaid),
+            _ => Expectation::Unpaid("promises nothing"),
         }
     }
 
     /// Returns whether the grant is fully funded and has no policy, and the entry is within its
     /// terms. Otherwise the specification does not say whether the bank must pay.
-    fn plain(&self, grant: &Grant, header: &crate::records::Header) -> bool {
+    fn within_terms(&self, grant: &Grant, header: &crate::records::Header) -> bool {
         let funded = self.books.grants.get(&(grant.author, grant.serial));
         header.spent_total <= grant.limit
             && header.amount <= grant.cap
@@ -369,32 +373,32 @@ impl<'a> Replay<'a, '_, '_> {
 
     /// Applies steps 1 and 2 of the loss rule: pay undisputed spending, then whatever fits the
     /// reserve.
-    fn out_of_reserve(&self, decision: &Decision<'_>, grant: &Grant) -> Due {
+    fn out_of_reserve(&self, decision: &Decision<'_>, grant: &Grant) -> Expectation {
         let (header, key) = (&decision.entry.header, (grant.author, grant.serial));
-        let Some(case) = self.intake.cases.get(&key) else { return Due::Paid };
+        let Some(case) = self.intake.cases.get(&key) else { return Expectation::Paid };
         if header.spent_total <= case.lowest {
-            return Due::Paid;
+            return Expectation::Paid;
         }
         let contradicts =
             self.logs.get(&grant.author).is_some_and(|log| log.contradicts(&decision.entry.id));
         // A returned payment funds waiting ones later, so arrival order no longer predicts who is
         // paid.
-        let came_back = self.books.grants.get(&key).is_some_and(|books| books.came_back);
+        let came_back = self.books.grants.get(&key).is_some_and(|books| books.has_returns);
         if grant.flags == 1 || !contradicts || came_back || self.waited.contains(&key) {
-            return Due::Open;
+            return Expectation::Unspecified;
         }
-        let [least, most] = self.left(grant, case.lowest, decision.arrival.step);
+        let [least, most] = self.reserve_bounds(grant, case.lowest, decision.arrival.step);
         match i128::from(header.amount) {
-            amount if amount <= least => Due::Paid,
-            amount if amount > most => Due::Contested,
-            _ => Due::Open,
+            amount if amount <= least => Expectation::Paid,
+            amount if amount > most => Expectation::Contested,
+            _ => Expectation::Unspecified,
         }
     }
 
     /// Returns lower and upper bounds on the reserve that remains after setting aside the spending
     /// below `lowest`. The lower bound keeps unpaid decided entries set aside; the upper bound
     /// frees them.
-    fn left(&self, grant: &Grant, lowest: u64, step: u64) -> [i128; 2] {
+    fn reserve_bounds(&self, grant: &Grant, lowest: u64, step: u64) -> [i128; 2] {
         let key = (grant.author, grant.serial);
         let released = self.books.released(grant.author, grant.serial, step);
         let placed = self.placed.get(&key).map_or(&[][..], Vec::as_slice);
@@ -410,7 +414,7 @@ impl<'a> Replay<'a, '_, '_> {
 }
 
 /// Returns whether two authors belong to the same customer or to linked customers.
-pub(crate) fn belong_together(bank: &BankFacts, one: Author, other: Author) -> bool {
+pub(crate) fn are_related(bank: &BankFacts, one: Author, other: Author) -> bool {
     let customer = |author: Author| {
         let holder = bank.holders.iter().find(|holder| holder.author == author);
         holder.map(|holder| holder.customer)
@@ -420,6 +424,6 @@ pub(crate) fn belong_together(bank: &BankFacts, one: Author, other: Author) -> b
 }
 
 /// Returns the amount paid for an entry, or 0 if it was paid provisionally.
-pub(crate) fn early(paid: &Paid) -> i128 {
-    if paid.provisional { 0 } else { paid.most }
+pub(crate) fn paid_outright(paid: &Paid) -> i128 {
+    if paid.provisional { 0 } else { paid.peak }
 }

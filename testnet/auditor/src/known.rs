@@ -55,7 +55,7 @@ impl<'a> DecodedFacts<'a> {
         let mut certificates = Certificates::new();
         for (number, _, _) in self.facts.items.rows() {
             if let Some(Item { id, record: Record::Certificate(record), .. }) = self.item(number)
-                && self.holds(number)
+                && self.has_valid_signature(number)
             {
                 let named = certificates.entry((record.bank, record.number)).or_default();
                 named.push((*id, record.clone()));
@@ -70,11 +70,11 @@ impl<'a> DecodedFacts<'a> {
     }
 
     /// Returns a decoded item if its signature is valid.
-    pub(crate) fn good(&self, number: ItemNumber) -> Option<&Item> {
-        self.item(number).filter(|_| self.holds(number))
+    pub(crate) fn verified_item(&self, number: ItemNumber) -> Option<&Item> {
+        self.item(number).filter(|_| self.has_valid_signature(number))
     }
 
-    fn holds(&self, number: ItemNumber) -> bool {
+    fn has_valid_signature(&self, number: ItemNumber) -> bool {
         *self.holds[number.index()].get_or_init(|| {
             let Some(item) = self.item(number) else { return false };
             let Some(named) = certificate_of(&item.record) else {
@@ -89,8 +89,8 @@ impl<'a> DecodedFacts<'a> {
     }
 
     /// Returns whether a bank record verifies under the certificate with the given id.
-    pub(crate) fn good_under(&self, number: ItemNumber, certificate: &[u8; 32]) -> bool {
-        let Some(item) = self.good(number) else { return false };
+    pub(crate) fn verifies_under(&self, number: ItemNumber, certificate: &[u8; 32]) -> bool {
+        let Some(item) = self.verified_item(number) else { return false };
         let Some(named) = certificate_of(&item.record) else { return false };
         let Some(named) = self.certificates.get(&named) else { return false };
         if let [(only, _)] = &named[..] {
@@ -106,7 +106,7 @@ impl<'a> DecodedFacts<'a> {
 
     /// Returns the log entry with this id, if any copy of it has a valid signature.
     pub(crate) fn entry(&self, id: &[u8; 32]) -> Option<&Entry> {
-        self.entries.get(id)?.iter().find_map(|number| match &self.good(*number)?.record {
+        self.entries.get(id)?.iter().find_map(|number| match &self.verified_item(*number)?.record {
             Record::Entry(entry) => Some(entry),
             _ => None,
         })
@@ -114,7 +114,7 @@ impl<'a> DecodedFacts<'a> {
 
     /// Returns the headers in a valid item: one for a log entry, two for a double-spend proof.
     pub(crate) fn headers(&self, number: ItemNumber) -> Vec<SignedHeader> {
-        self.good(number).map(Item::headers).unwrap_or_default()
+        self.verified_item(number).map(Item::headers).unwrap_or_default()
     }
 
     /// Groups all log entries and double-spend proofs by author, without verifying them.

@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 type Pair = ([u8; 32], [u8; 32]);
 
 /// A bank's X25519 secrets, with a cache of the shared secrets derived from them.
-pub(crate) struct Opening<'a> {
+pub(crate) struct Decryptor<'a> {
     network: &'a [u8; 32],
     /// The bank's secrets, by public key.
     secrets: BTreeMap<[u8; 32], [u8; 32]>,
     shared: BTreeMap<Pair, Option<[u8; 32]>>,
 }
 
-impl<'a> Opening<'a> {
+impl<'a> Decryptor<'a> {
     pub(crate) fn new(network: &'a [u8; 32], bank: &BankFacts) -> Self {
         let public = |secret: &[u8; 32]| {
             (x25519_dalek::x25519(*secret, x25519_dalek::X25519_BASEPOINT_BYTES), *secret)

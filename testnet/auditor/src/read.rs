@@ -75,7 +75,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a little-endian integer of `count` bytes, at most 8.
-    pub(crate) fn narrow(&mut self, count: usize) -> Result<u64, Refused> {
+    pub(crate) fn unsigned(&mut self, count: usize) -> Result<u64, Refused> {
         let mut wide = [0; 8];
         let place = wide.get_mut(..count).ok_or(Refused::Canonical)?;
         place.copy_from_slice(self.take(count)?);
@@ -84,7 +84,7 @@ impl<'a> Reader<'a> {
 
     /// Reads an amount: a 6-byte little-endian integer.
     pub(crate) fn amount(&mut self) -> Result<u64, Refused> {
-        self.narrow(6)
+        self.unsigned(6)
     }
 
     pub(crate) fn option<T>(

@@ -17,6 +17,6 @@ pub(crate) mod solvency;
 use crate::run::{Broken, Invariant};
 
 /// Creates a violation of `invariant`, with a description and the ids of the items involved.
-fn broken(invariant: Invariant, what: String, items: &[[u8; 32]]) -> Broken {
+fn violation(invariant: Invariant, what: String, items: &[[u8; 32]]) -> Broken {
     Broken { invariant, what, items: items.to_vec() }
 }

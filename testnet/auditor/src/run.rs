@@ -102,21 +102,21 @@ pub fn judge(facts: &Facts) -> Result<Vec<Broken>, Refused> {
             Bank { facts: bank, books, intake }
         })
         .collect();
-    let mut broken = rules::convergence::judge(&known);
-    broken.extend(rules::framing::judge(&known));
-    broken.extend(rules::bounds::judge(&known));
-    broken.extend(rules::evidence::spread(&known));
+    let mut broken = rules::convergence::check(&known);
+    broken.extend(rules::framing::check(&known));
+    broken.extend(rules::bounds::check(&known));
+    broken.extend(rules::evidence::check_proofs_spread(&known));
     for bank in &banks {
-        broken.extend(rules::honest_loss::judge(&known, bank));
-        broken.extend(rules::solvency::judge(bank));
-        broken.extend(rules::conservation::judge(bank));
-        broken.extend(rules::exactly_once::judge(&known, bank));
-        broken.extend(rules::evidence::frozen(&known, bank));
+        broken.extend(rules::honest_loss::check(&known, bank));
+        broken.extend(rules::solvency::check(bank));
+        broken.extend(rules::conservation::check(bank));
+        broken.extend(rules::exactly_once::check(&known, bank));
+        broken.extend(rules::evidence::check_frozen(&known, bank));
         broken.extend(rules::framing::two_verdicts(&known, bank));
-        broken.extend(rules::loss::judge(&known, bank));
-        broken.extend(rules::guarantee::judge(&known, bank));
-        broken.extend(rules::releases::judge(bank));
-        broken.extend(rules::bank_records::judge(&known, bank));
+        broken.extend(rules::loss::check(&known, bank));
+        broken.extend(rules::guarantee::check(&known, bank));
+        broken.extend(rules::releases::check(bank));
+        broken.extend(rules::bank_records::check(&known, bank));
     }
     broken.sort();
     broken.dedup();

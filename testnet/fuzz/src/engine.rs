@@ -2,7 +2,7 @@
 //! and crashes. No device may sign contradicting entries (invariant I7), or send a message before
 //! the data that it depends on is durable.
 
-use crate::replica::Memory;
+use crate::replica::MemoryStore;
 use crate::world::{self, PAYEE, PAYER};
 use hundi_engine::ask;
 use hundi_engine::limits::OUTPUTS_MAX;
@@ -26,7 +26,7 @@ const ACTIONS_MAX: usize = 128;
 struct Device {
     seed: u8,
     engine: Engine,
-    items: Memory,
+    items: MemoryStore,
     state: BTreeMap<Vec<u8>, Vec<u8>>,
     /// Pending write batches, with their numbers.
     waiting: VecDeque<(u64, Vec<Write>)>,
@@ -63,7 +63,7 @@ impl Device {
         Self {
             seed,
             engine: load(seed, Vec::new(), Vec::new()),
-            items: Memory::default(),
+            items: MemoryStore::default(),
             state: BTreeMap::new(),
             waiting: VecDeque::new(),
             durable: 0,
@@ -105,7 +105,7 @@ impl Device {
         for write in writes {
             match write {
                 Write::Item { key, bytes } => {
-                    self.note_own(&bytes);
+                    self.check_own_entry(&bytes);
                     self.items.0.insert(key, bytes);
                 }
                 Write::DeleteItem { key } => drop(self.items.0.remove(&key)),
@@ -117,7 +117,7 @@ impl Device {
         self.handle(now_ms, 0, Input::Persisted { number });
     }
 
-    fn note_own(&mut self, bytes: &[u8]) {
+    fn check_own_entry(&mut self, bytes: &[u8]) {
         let world = world::world();
         let me: AuthorId = world::author(self.seed);
         let Ok(Item::Entry(entry)) = Item::decode(&world.network.id(), bytes) else { return };
@@ -141,7 +141,7 @@ impl Device {
     }
 
     /// Pops the next outgoing message, if the write that it depends on is durable.
-    fn leave(&mut self) -> Option<(LinkId, Vec<u8>)> {
+    fn pop_outgoing(&mut self) -> Option<(LinkId, Vec<u8>)> {
         let (after, link, payload) = self.sent.pop_front()?;
         if after > self.durable {
             self.sent.push_front((after, link, payload));
@@ -241,7 +241,7 @@ fn run(bytes: &[u8]) -> [Device; 2] {
             14..=60 => {
                 let (from, to) = (me, 1 - me);
                 for _ in 0..=with & 0x0f {
-                    if let Some((link, bytes)) = devices[from].leave() {
+                    if let Some((link, bytes)) = devices[from].pop_outgoing() {
                         devices[to].handle(now_ms, entropy, Input::Message { link, bytes });
                     }
                 }
@@ -313,7 +313,7 @@ mod tests {
     use hundi_ledger::replica::Key;
 
     #[test]
-    fn the_seeds_pay() {
+    fn seed_inputs_complete_one_payment() {
         for seed in seeds() {
             let [payer, payee] = run(&seed);
             assert_eq!(payer.own.len(), 2, "one grant request, one payment, crash or not");

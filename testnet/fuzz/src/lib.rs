@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn every_target_replays_its_corpus() {
+    fn every_target_passes_its_corpus() {
         for (name, target) in TARGETS {
             let files = corpus(name);
             println!("{name}: {} inputs", files.len());
@@ -94,8 +94,8 @@ mod tests {
     /// Every sync message type must be accepted for some input, including a *more* message with a
     /// sketch.
     #[test]
-    fn the_corpus_reaches_every_message_of_a_session() {
-        let mut reached = meeting::Reached::new();
+    fn session_corpus_covers_every_message_type() {
+        let mut reached = meeting::MessageCounts::new();
         for (_, bytes) in corpus("session") {
             for (tag, count) in session::drive(&bytes) {
                 *reached.entry(tag).or_default() += count;
@@ -110,7 +110,7 @@ mod tests {
     /// The fuzzer's dictionary must list these author tags, because random mutation does not find
     /// them.
     #[test]
-    fn the_dictionary_has_the_extreme_tags() {
+    fn session_dictionary_contains_extreme_tags() {
         let dictionary = include_str!("../session.dict");
         for tag in symbols::EXTREME_TAGS {
             let bytes = tag.to_le_bytes();
@@ -121,13 +121,13 @@ mod tests {
     }
 
     #[test]
-    fn the_canary_sings() {
+    fn canary_panics_only_on_magic_prefix() {
         assert!(std::panic::catch_unwind(|| canary(b"hundi")).is_err());
         canary(b"hund");
     }
 
     #[test]
-    fn the_corpus_is_small() {
+    fn corpus_stays_within_size_limit() {
         let sizes: Vec<usize> = TARGETS
             .iter()
             .flat_map(|(name, _)| corpus(name))

@@ -31,11 +31,11 @@ const CROWDS: [(u8, u8); 8] =
 
 /// Number of accepted sync messages, by tag. *More* messages with a sketch also count under
 /// [`SKETCHED`].
-pub(crate) type Reached = BTreeMap<u8, u32>;
+pub(crate) type MessageCounts = BTreeMap<u8, u32>;
 /// Pseudo-tag for a *more* message that carries a sketch of the sender's set.
 pub(crate) const SKETCHED: u8 = 0x80 | TAG_MORE;
 
-pub(crate) fn reached(into: &mut Reached, message: &[u8]) {
+pub(crate) fn count_message(into: &mut MessageCounts, message: &[u8]) {
     let Some(tag) = message.first() else { return };
     *into.entry(*tag).or_default() += 1;
     if *tag == TAG_MORE && message.len() > 448 {
@@ -53,7 +53,7 @@ impl Input<'_> {
         *first
     }
 
-    fn wide(&mut self, bytes: usize) -> u64 {
+    fn little_endian(&mut self, bytes: usize) -> u64 {
         (0..bytes).fold(0, |wide, at| wide | u64::from(self.byte()) << (8 * at))
     }
 
@@ -85,18 +85,18 @@ impl Plan {
             flags,
             crowd: usize::from(shape & 7),
             scopes: [scope(shape >> 3), scope(shape >> 5)],
-            pools: [input.wide(8), input.wide(8)],
+            pools: [input.little_endian(8), input.little_endian(8)],
         }
     }
 
     fn node(&self, side: usize) -> Node {
         let world = world::world();
         let mut node = if self.scopes[side] == Range::ALL {
-            villager(self.crowd, side)
+            full_scope_node(self.crowd, side)
         } else {
             let network = world.network.clone();
             let replica = Replica::scoped(network, self.scopes[side], self.own(side));
-            fill(Node { replica, shelf: Default::default() }, self.crowd, side)
+            add_crowd(Node { replica, shelf: Default::default() }, self.crowd, side)
         };
         for (at, (bytes, item)) in world.pool.iter().enumerate() {
             if self.pools[side] >> (at % 64) & 1 == 1 {
@@ -123,7 +123,7 @@ impl Plan {
     }
 }
 
-fn fill(mut node: Node, crowd: usize, side: usize) -> Node {
+fn add_crowd(mut node: Node, crowd: usize, side: usize) -> Node {
     let world = world::world();
     let (bytes, item) = &world.pool[0];
     node.offer(item, bytes, world);
@@ -138,17 +138,17 @@ fn fill(mut node: Node, crowd: usize, side: usize) -> Node {
 }
 
 /// Returns a full-scope node that holds one side's filler authors. Cached per thread.
-fn villager(crowd: usize, side: usize) -> Node {
+fn full_scope_node(crowd: usize, side: usize) -> Node {
     thread_local! {
         static NODES: Vec<[Node; 2]> = (0..CROWDS.len())
-            .map(|crowd| [0, 1].map(|side| fill(Node::new(world::world()), crowd, side)))
+            .map(|crowd| [0, 1].map(|side| add_crowd(Node::new(world::world()), crowd, side)))
             .collect();
     }
     NODES.with(|nodes| nodes[crowd][side].clone())
 }
 
 /// Verifies a received item and applies it to the node. Invalid items are ignored.
-fn take(node: &mut Node, bytes: &[u8], world: &World) {
+fn apply_received(node: &mut Node, bytes: &[u8], world: &World) {
     let network = world.network.id();
     let Ok(item) = Item::decode(&network, bytes) else { return };
     let verified = match world.verified.get(bytes) {
@@ -169,14 +169,14 @@ fn take(node: &mut Node, bytes: &[u8], world: &World) {
 
 /// Runs one session with the input's alterations, then checks that unaltered sessions converge. The
 /// first byte, which the caller has inspected, is part of the header.
-pub(crate) fn meeting(bytes: &[u8]) -> Reached {
+pub(crate) fn sync_pair(bytes: &[u8]) -> MessageCounts {
     let mut input = Input(bytes);
     let plan = Plan::read(&mut input);
     debug_assert!(bytes.len() < HEADER_BYTES || bytes.len() - input.0.len() == HEADER_BYTES);
     let nodes = [plan.node(0), plan.node(1)];
-    let mut contact = Contact::open(nodes, 7, [plan.config(0), plan.config(1)]);
+    let mut contact = SessionPair::open(nodes, 7, [plan.config(0), plan.config(1)]);
     contact.run(&mut input);
-    let Contact { mut nodes, reached, .. } = contact;
+    let SessionPair { mut nodes, reached, .. } = contact;
     if plan.scopes == [Range::ALL; 2] {
         // Whatever the alterations did, unaltered sessions must then converge.
         for link in 8.. {
@@ -186,7 +186,7 @@ pub(crate) fn meeting(bytes: &[u8]) -> Reached {
             }
             assert!(link < 8 + HONEST_SESSIONS_MAX, "sessions that do not lead to one core");
             let config = || Config { others_items_max: usize::MAX, ..Config::default() };
-            let mut contact = Contact::open(nodes, link, [config(), config()]);
+            let mut contact = SessionPair::open(nodes, link, [config(), config()]);
             contact.run(&mut Input(&[]));
             nodes = contact.nodes;
         }
@@ -195,7 +195,7 @@ pub(crate) fn meeting(bytes: &[u8]) -> Reached {
 }
 
 /// Two nodes, their sync sessions and the link between them.
-struct Contact {
+struct SessionPair {
     nodes: [Node; 2],
     sessions: [Session; 2],
     queue: VecDeque<(usize, Vec<u8>)>,
@@ -205,10 +205,10 @@ struct Contact {
     /// Whether no message has been altered so far.
     untouched: bool,
     changes: usize,
-    reached: Reached,
+    reached: MessageCounts,
 }
 
-impl Contact {
+impl SessionPair {
     fn open(nodes: [Node; 2], link: u8, configs: [Config; 2]) -> Self {
         let open = |side: usize, config| {
             let Node { replica, shelf } = &nodes[side];
@@ -226,9 +226,9 @@ impl Contact {
             turns: [0; 2],
             untouched: true,
             changes: 0,
-            reached: Reached::new(),
+            reached: MessageCounts::new(),
         };
-        contact.carry_out(0, outs);
+        contact.handle_outputs(0, outs);
         contact
     }
 
@@ -245,7 +245,7 @@ impl Contact {
             } else {
                 self.changes += 1;
                 self.untouched = false;
-                self.change(from, message, input);
+                self.alter_message(from, message, input);
                 pass = input.byte() & 0x3f;
             }
         }
@@ -256,7 +256,7 @@ impl Contact {
         }
     }
 
-    fn change(&mut self, from: usize, mut message: Vec<u8>, input: &mut Input<'_>) {
+    fn alter_message(&mut self, from: usize, mut message: Vec<u8>, input: &mut Input<'_>) {
         match input.byte() % 8 {
             // Drop the message.
             0 => return,
@@ -264,14 +264,14 @@ impl Contact {
             1 => self.deliver(from, &message),
             // Flip bits in one byte.
             2 => {
-                let (at, bits) = (input.wide(2) as usize, input.byte());
+                let (at, bits) = (input.little_endian(2) as usize, input.byte());
                 let length = message.len().max(1);
                 if let Some(byte) = message.get_mut(at % length) {
                     *byte ^= bits;
                 }
             }
             // Truncate the message.
-            3 => message.truncate(input.wide(2) as usize),
+            3 => message.truncate(input.little_endian(2) as usize),
             // Replace the message with input bytes.
             4 => {
                 let length = usize::from(input.byte());
@@ -291,7 +291,7 @@ impl Contact {
             // Add a fake author to the next set reconciliation (symbols) message, which may be this
             // one.
             _ => {
-                let (tag, state) = (input.wide(5), input.wide(4) as u32);
+                let (tag, state) = (input.little_endian(5), input.little_endian(4) as u32);
                 let symbols = |message: &Vec<u8>| message.first() == Some(&symbols::TAG_SYMBOLS);
                 let later = self.queue.iter_mut().map(|(_, message)| message);
                 let first = core::iter::once(&mut message).chain(later).find(|one| symbols(one));
@@ -311,10 +311,10 @@ impl Contact {
         assert!(session.memory_bytes() <= MEMORY_BYTES_MAX, "{} bytes", session.memory_bytes());
         match handled {
             Ok(outs) => {
-                reached(&mut self.reached, message);
+                count_message(&mut self.reached, message);
                 self.turns[to] += u32::from(message.first() == Some(&TAG_TURN));
                 assert!(self.turns[to] <= TURNS_MAX + 1, "a session without end");
-                self.carry_out(to, outs);
+                self.handle_outputs(to, outs);
             }
             Err(_) => {
                 assert!(session.is_done());
@@ -323,7 +323,7 @@ impl Contact {
         }
     }
 
-    fn carry_out(&mut self, side: usize, outs: Vec<Out>) {
+    fn handle_outputs(&mut self, side: usize, outs: Vec<Out>) {
         for out in outs {
             match out {
                 Out::Send(message) => {
@@ -334,7 +334,7 @@ impl Contact {
                     let Some(item) = self.nodes[side].shelf.item(&key) else { panic!("not held") };
                     self.queue.push_back((side, [&[TAG_ITEM][..], &item].concat()));
                 }
-                Out::Received(item) => take(&mut self.nodes[side], &item, world::world()),
+                Out::Received(item) => apply_received(&mut self.nodes[side], &item, world::world()),
                 Out::Done { in_sync } => self.end(side, in_sync),
             }
         }

@@ -7,7 +7,7 @@ pub(crate) fn merchant(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     check(&text);
     // Mutations break the checksum, so also try the input with a valid one appended.
-    check(&seal(&text));
+    check(&append_checksum(&text));
 }
 
 /// Returns seed inputs: EMVCo payloads without their checksum, and UPI links.
@@ -42,7 +42,7 @@ fn check(text: &str) {
 }
 
 /// Appends the CRC-16/CCITT-FALSE field.
-fn seal(body: &str) -> String {
+fn append_checksum(body: &str) -> String {
     let covered = format!("{body}6304");
     let crc = covered.bytes().fold(0xffff_u16, |crc, byte| {
         (0..8).fold(crc ^ (u16::from(byte) << 8), |crc, _| (crc << 1) ^ ((crc >> 15) * 0x1021))

@@ -15,9 +15,9 @@ const ACTIONS_MAX: usize = 96;
 
 /// An in-memory item store.
 #[derive(Clone, Default)]
-pub(crate) struct Memory(pub(crate) BTreeMap<Key, Vec<u8>>);
+pub(crate) struct MemoryStore(pub(crate) BTreeMap<Key, Vec<u8>>);
 
-impl Shelf for Memory {
+impl Shelf for MemoryStore {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         self.0.item(key)
     }
@@ -31,12 +31,12 @@ impl Shelf for Memory {
 #[derive(Clone)]
 pub(crate) struct Node {
     pub(crate) replica: Replica,
-    pub(crate) shelf: Memory,
+    pub(crate) shelf: MemoryStore,
 }
 
 impl Node {
     pub(crate) fn new(world: &World) -> Self {
-        Self { replica: Replica::new(world.network.clone()), shelf: Memory::default() }
+        Self { replica: Replica::new(world.network.clone()), shelf: MemoryStore::default() }
     }
 
     /// Applies an item to the replica, and returns the items that it stores as a result. Like a
@@ -85,7 +85,7 @@ pub(crate) fn replica(bytes: &[u8]) {
         for (number, node) in nodes.iter_mut().enumerate() {
             if chosen == number || chosen == REPLICAS {
                 for stored in node.offer(item, item_bytes, world) {
-                    remember(&mut pool, stored, &network, world);
+                    add_to_pool(&mut pool, stored, &network, world);
                 }
             }
         }
@@ -98,7 +98,7 @@ pub(crate) fn replica(bytes: &[u8]) {
         for (bytes, item) in pool.clone() {
             for node in &mut nodes {
                 for stored in node.offer(&item, &bytes, world) {
-                    remember(&mut pool, stored, &network, world);
+                    add_to_pool(&mut pool, stored, &network, world);
                 }
             }
         }
@@ -128,7 +128,7 @@ pub(crate) fn replica(bytes: &[u8]) {
 }
 
 /// Adds an item that a replica created itself, such as a double-spend proof, to the pool.
-fn remember(
+fn add_to_pool(
     pool: &mut BTreeMap<Vec<u8>, VerifiedItem>,
     bytes: Vec<u8>,
     network: &hundi_ledger::id::NetworkId,

@@ -61,7 +61,7 @@ pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("container", containers(&items)),
         ("channel", vec![vec![9; 32], vec![9; 96], vec![9; 48]]),
         ("opening", openings()),
-        ("ble", airs()),
+        ("ble", bluetooth_inputs()),
         ("store", crate::store::seeds()),
         ("merchant", crate::merchant::seeds()),
         ("canary", vec![b"not yet".to_vec()]),
@@ -216,7 +216,7 @@ fn openings() -> Vec<Vec<u8>> {
 
 /// Returns Bluetooth seed inputs: advertisements, QR code hints, and the first fragments of a
 /// connection.
-fn airs() -> Vec<Vec<u8>> {
+fn bluetooth_inputs() -> Vec<Vec<u8>> {
     let beacon = Beacon { fingerprint: [7; 6], id: [8; 4] };
     let begin = |pattern, length: u8| {
         let mut bytes = Hello { pattern, tag: [1, 2] }.encode().to_vec();

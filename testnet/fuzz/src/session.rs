@@ -1,7 +1,7 @@
 //! Fuzz target for sync sessions. It either feeds arbitrary messages to one session, or runs two
 //! sessions over a link that alters messages (`session_pair`).
 
-use crate::meeting::{Reached, meeting, reached};
+use crate::meeting::{MessageCounts, count_message, sync_pair};
 use crate::replica::Node;
 use crate::world;
 use hundi_ledger::replica::Key;
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 const MESSAGES_MAX: usize = 128;
 
 /// Flag in the input's first byte that selects the two-replica mode.
-pub(crate) const MEETING: u8 = 0x40;
+pub(crate) const PAIR_MODE: u8 = 0x40;
 /// Maximum memory use of a sync session.
 const MEMORY_BYTES_MAX: usize = 1 << 20;
 
@@ -22,18 +22,18 @@ pub(crate) fn session(bytes: &[u8]) {
 }
 
 /// Like [`session`], but returns the counts of accepted messages.
-pub(crate) fn drive(bytes: &[u8]) -> Reached {
+pub(crate) fn drive(bytes: &[u8]) -> MessageCounts {
     match bytes.first() {
-        Some(first) if first & MEETING != 0 => meeting(bytes),
-        _ => against_anything(bytes),
+        Some(first) if first & PAIR_MODE != 0 => sync_pair(bytes),
+        _ => feed_arbitrary_messages(bytes),
     }
 }
 
 /// Feeds arbitrary messages to one session. The first byte configures it, and each message has a
 /// `u16` length prefix. The session must send only stored items, use bounded memory, and terminate.
-fn against_anything(bytes: &[u8]) -> Reached {
+fn feed_arbitrary_messages(bytes: &[u8]) -> MessageCounts {
     let world = world::world();
-    let mut taken = Reached::new();
+    let mut taken = MessageCounts::new();
     let Some((first, mut rest)) = bytes.split_first() else { return taken };
     let node = world::full_node();
     let config = Config {
@@ -56,7 +56,7 @@ fn against_anything(bytes: &[u8]) -> Reached {
         assert!(session.memory_bytes() <= MEMORY_BYTES_MAX, "{} bytes", session.memory_bytes());
         match handled {
             Ok(outs) => {
-                reached(&mut taken, message);
+                count_message(&mut taken, message);
                 check(node, &outs);
                 turns += u32::from(message.first() == Some(&4));
                 assert!(turns <= TURNS_MAX + 1, "a session without end");

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// A stored value's subject and key.
-type Place = (Vec<u8>, Vec<u8>);
+type Address = (Vec<u8>, Vec<u8>);
 
 /// The files of an undamaged store, and every value ever written to each address.
-struct Sound {
+struct IntactStore {
     files: Vec<(PathBuf, Vec<u8>)>,
-    values: BTreeMap<Place, BTreeSet<Vec<u8>>>,
+    values: BTreeMap<Address, BTreeSet<Vec<u8>>>,
 }
 
 fn options(salvage: bool) -> StoreOptions {
@@ -24,14 +24,14 @@ fn options(salvage: bool) -> StoreOptions {
     }
 }
 
-fn sound() -> &'static Sound {
-    static SOUND: OnceLock<Sound> = OnceLock::new();
-    SOUND.get_or_init(|| make().unwrap_or_else(|error| panic!("{error}")))
+fn intact_store() -> &'static IntactStore {
+    static SOUND: OnceLock<IntactStore> = OnceLock::new();
+    SOUND.get_or_init(|| build_intact_store().unwrap_or_else(|error| panic!("{error}")))
 }
 
-fn make() -> Result<Sound, Box<dyn std::error::Error>> {
+fn build_intact_store() -> Result<IntactStore, Box<dyn std::error::Error>> {
     let directory = tempfile::tempdir()?;
-    let mut values: BTreeMap<Place, BTreeSet<Vec<u8>>> = BTreeMap::new();
+    let mut values: BTreeMap<Address, BTreeSet<Vec<u8>>> = BTreeMap::new();
     {
         let (store, _) = Store::open(directory.path(), options(false))?;
         for at in 0..12u8 {
@@ -46,7 +46,7 @@ fn make() -> Result<Sound, Box<dyn std::error::Error>> {
     let mut files = Vec::new();
     collect(directory.path(), directory.path(), &mut files)?;
     files.sort();
-    Ok(Sound { files, values })
+    Ok(IntactStore { files, values })
 }
 
 /// Collects the segment files under `directory`, with paths relative to `root`.
@@ -75,7 +75,7 @@ fn collect(
 /// every byte is read.
 pub(crate) fn store(bytes: &[u8]) {
     let Some((first, edits)) = bytes.split_first() else { return };
-    let sound = sound();
+    let sound = intact_store();
     let mut files = sound.files.clone();
     for edit in edits.as_chunks::<4>().0.iter().take(16) {
         let count = files.len();

@@ -38,7 +38,7 @@ fn draw(tag: u64, k: u64) -> u64 {
 }
 
 /// Returns the indices below `end` of the symbols that an author tag maps to.
-fn places(tag: u64, end: u64) -> Vec<u64> {
+fn symbol_indices(tag: u64, end: u64) -> Vec<u64> {
     let (mut places, mut n) = (Vec::new(), 0u64);
     for k in 1.. {
         if n >= end {
@@ -63,7 +63,7 @@ pub(crate) fn add_subject(message: &mut [u8], tag: u64, state: u32) {
     let (symbols, _) = symbols.as_chunks_mut::<SYMBOL_BYTES>();
     let tag = (tag % (P - 1)).max(1);
     let check = (mix(tag) as u16 | 1).wrapping_mul(state as u16);
-    for place in places(tag, start + symbols.len() as u64) {
+    for place in symbol_indices(tag, start + symbols.len() as u64) {
         let Some(symbol) = place.checked_sub(start).and_then(|at| symbols.get_mut(at as usize))
         else {
             continue;
@@ -92,18 +92,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tags_are_extreme() {
+    fn extreme_tags_draw_minimum_or_maximum() {
         for tag in EXTREME_TAGS {
             let extreme = (1..=3).any(|k| matches!(draw(tag, k), 1 | 0x1_0000_0000));
             assert!(extreme, "{tag}");
             assert_eq!((tag % (P - 1)).max(1), tag);
         }
         assert_eq!(draw(EXTREME_TAGS[0], 1), 1 << 32);
-        assert_eq!(places(EXTREME_TAGS[0], 2), [0, 1]);
+        assert_eq!(symbol_indices(EXTREME_TAGS[0], 2), [0, 1]);
     }
 
     #[test]
-    fn a_subject_goes_into_its_symbols() {
+    fn add_subject_updates_mapped_symbols() {
         let mut message = [&[TAG_SYMBOLS, 0, 0, 0][..], &[0; 2 * SYMBOL_BYTES]].concat();
         add_subject(&mut message, EXTREME_TAGS[0], 3);
         let symbol = [&[3, 0, 0, 0, 0][..], &(product(EXTREME_TAGS[0], 3).to_le_bytes()[..5])];

@@ -112,12 +112,12 @@ fn shared(one: u8, other: u8) -> Option<Shared> {
 }
 
 /// Signs and collects the fixture's items.
-struct Maker {
+struct ItemBuilder {
     network: NetworkId,
     items: Vec<Item>,
 }
 
-impl Maker {
+impl ItemBuilder {
     fn signed<T: BankRecord + Record>(&self, record: T) -> Option<hundi_ledger::record::Signed<T>> {
         Some(sign(&self.network, record, &key(ONLINE)).ok()?.into_inner())
     }
@@ -236,7 +236,7 @@ fn build() -> Option<World> {
         banks: List::new(vec![bank(1, ROOT)?, bank(2, 3)?]).ok()?,
     })
     .ok()?;
-    let mut maker = Maker { network: network.id(), items: Vec::new() };
+    let mut maker = ItemBuilder { network: network.id(), items: Vec::new() };
     maker.certificate(1, vec![])?;
     maker.certificate(2, vec![EpochBound { certificate: 1, epoch_last: 2 }])?;
     maker.certificate(2, vec![])?;
@@ -246,8 +246,8 @@ fn build() -> Option<World> {
         }
     }
     maker.grant(PAYER, 1, 2, 4_000)?;
-    money(&mut maker)?;
-    bank_words(&mut maker)?;
+    add_logs(&mut maker)?;
+    add_freezes_and_bulletins(&mut maker)?;
     receipts(&mut maker)?;
 
     let mut trust = Trust::new(network.clone());
@@ -262,7 +262,7 @@ fn build() -> Option<World> {
     let pool = verify(core::mem::take(&mut maker.items))?;
     let mut crowd = Vec::new();
     for at in 0..CROWD {
-        somebody(&mut maker, CROWD_FIRST + at)?;
+        add_filler_author(&mut maker, CROWD_FIRST + at)?;
         crowd.push(verify(core::mem::take(&mut maker.items))?);
     }
     let verified = pool.iter().chain(crowd.iter().flatten()).cloned().collect();
@@ -280,7 +280,7 @@ fn build() -> Option<World> {
 }
 
 /// Adds two authors' logs and checkpoints, and contradicting entries of every form for the payer.
-fn money(maker: &mut Maker) -> Option<()> {
+fn add_logs(maker: &mut ItemBuilder) -> Option<()> {
     let pay = Kind::PAYMENT;
     let none = Hash([0; 32]);
     let elsewhere = Hash([9; 32]);
@@ -305,7 +305,7 @@ fn money(maker: &mut Maker) -> Option<()> {
 }
 
 /// Adds an enrolled filler author. Every second one also has a log entry.
-fn somebody(maker: &mut Maker, who: u8) -> Option<()> {
+fn add_filler_author(maker: &mut ItemBuilder, who: u8) -> Option<()> {
     maker.grant(who, 0, 1, 90_000)?;
     if who.is_multiple_of(2) {
         let header = header(who, Kind::REFUND, 0, Hash([0; 32]), 0, (0, 0));
@@ -314,7 +314,7 @@ fn somebody(maker: &mut Maker, who: u8) -> Option<()> {
     Some(())
 }
 
-fn sealed(maker: &Maker, who: u8) -> Option<Vec<u8>> {
+fn sealed(maker: &ItemBuilder, who: u8) -> Option<Vec<u8>> {
     let head = header(who, Kind::PAYMENT, 1, Hash([0; 32]), 1, (0, 10)).head();
     let plaintext = Plaintext::Payment(Payment {
         payee: author(PAYEE),
@@ -330,7 +330,7 @@ fn sealed(maker: &Maker, who: u8) -> Option<Vec<u8>> {
 }
 
 /// Adds freezes, and bulletins whose times make the grants expire one after another.
-fn bank_words(maker: &mut Maker) -> Option<()> {
+fn add_freezes_and_bulletins(maker: &mut ItemBuilder) -> Option<()> {
     let mut freezes = Vec::new();
     for (who, epoch) in [(PAYER, 2), (PAYER, 3), (PAYEE, 4)] {
         let reason = FreezeReason::Lost;
@@ -356,7 +356,7 @@ fn bank_words(maker: &mut Maker) -> Option<()> {
     Some(())
 }
 
-fn receipts(maker: &mut Maker) -> Option<()> {
+fn receipts(maker: &mut ItemBuilder) -> Option<()> {
     let signer = seal::receipt::Signer { author: author(PAYEE), sealing: secret(PAYEE).public() };
     let bank = shared(PAYEE, ONLINE)?;
     for verdict in [PayeeVerdict::Accepted, PayeeVerdict::RefusedDeclined] {

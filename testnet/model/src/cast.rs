@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_branches_contradict_each_other() {
+    fn only_opposite_branches_contradict() {
         for a in Entry::ALL {
             for b in Entry::ALL {
                 let branches = (a == Entry::Whole && matches!(b, Entry::Part | Entry::Rest))
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn no_branch_promises_more_than_the_limit() {
+    fn each_branch_stays_within_limit() {
         for entry in Entry::ALL {
             assert!(entry.total() <= entry.author().limit(), "{entry:?}");
         }

@@ -73,13 +73,13 @@ enum Terms {
 struct Attempt {
     terms: Terms,
     shares: [Share; 2],
-    is_passed: bool,
+    is_paid_out: bool,
     /// Whether the journal's time is past the attempt's deadline.
     is_late: bool,
     /// Whether a gateway has found the attempt finished, so that the next one may begin.
     seemed_over: bool,
     /// Whether a refusal was confirmed with the response that all shares are returned.
-    was_told: bool,
+    refusal_confirmed: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -89,7 +89,7 @@ enum Gateway {
     /// The gateway has made the first of its two reads. Holds the attempt's index, its state then,
     /// and whether the bill was paid.
     Reads(usize, Attempt, bool),
-    Passes(usize),
+    PaysOut(usize),
     Returns(usize, [bool; 2]),
 }
 
@@ -122,16 +122,16 @@ pub enum Happening {
 
 impl World {
     fn is_paid(&self) -> bool {
-        self.attempts.iter().any(|it| it.is_passed)
+        self.attempts.iter().any(|it| it.is_paid_out)
     }
 }
 
 impl Holds {
-    fn go_on(&self, world: &mut World, gateway: usize, is_ahead: bool) {
+    fn step_gateway(&self, world: &mut World, gateway: usize, is_ahead: bool) {
         let is_paid = world.is_paid();
         let has_funds = |it: &Attempt, shares: usize| {
             let inside = it.shares.iter().filter(|it| it.is_in()).count();
-            self.bug == Some(Bug::OnePotForAll) || !it.is_passed && inside >= shares
+            self.bug == Some(Bug::OnePotForAll) || !it.is_paid_out && inside >= shares
         };
         world.gateways[gateway] = match world.gateways[gateway] {
             Gateway::Idle => Gateway::Idle,
@@ -142,7 +142,7 @@ impl Holds {
                     _ => (then, now.terms, was_paid),
                 };
                 let is_paid =
-                    if self.bug == Some(Bug::SumOfAttempt) { books.is_passed } else { is_paid };
+                    if self.bug == Some(Bug::SumOfAttempt) { books.is_paid_out } else { is_paid };
                 let stands =
                     terms == Terms::Agreed && !is_paid && !books.shares.contains(&Share::Returned);
                 let waits = match terms {
@@ -151,21 +151,21 @@ impl Holds {
                     _ => false,
                 };
                 if stands && books.shares == [Share::InTime; 2] {
-                    Gateway::Passes(at)
-                } else if books.is_passed || waits || stands && !books.is_late && !is_ahead {
+                    Gateway::PaysOut(at)
+                } else if books.is_paid_out || waits || stands && !books.is_late && !is_ahead {
                     Gateway::Idle
                 } else {
                     let inside = books.shares.map(Share::is_in);
                     now.seemed_over = true;
-                    now.was_told |= then.terms == Terms::Refused && inside == [false; 2];
+                    now.refusal_confirmed |= then.terms == Terms::Refused && inside == [false; 2];
                     Gateway::Returns(at, inside)
                 }
             }
-            Gateway::Passes(at) => {
+            Gateway::PaysOut(at) => {
                 let attempt = &mut world.attempts[at];
                 let is_used =
-                    if self.bug == Some(Bug::SumOfAttempt) { attempt.is_passed } else { is_paid };
-                attempt.is_passed |= !is_used && has_funds(attempt, 2);
+                    if self.bug == Some(Bug::SumOfAttempt) { attempt.is_paid_out } else { is_paid };
+                attempt.is_paid_out |= !is_used && has_funds(attempt, 2);
                 Gateway::Idle
             }
             Gateway::Returns(at, mut left) => {
@@ -188,10 +188,10 @@ impl Holds {
         world.attempts[at].is_late = true;
         world.gateways[0] = Gateway::Reads(at, world.attempts[at], world.is_paid());
         while world.gateways[0] != Gateway::Idle {
-            self.go_on(&mut world, 0, false);
+            self.step_gateway(&mut world, 0, false);
         }
         let attempt = world.attempts[at];
-        attempt.is_passed
+        attempt.is_paid_out
             || attempt.terms == Terms::Lost
             || !attempt.shares.iter().any(|it| it.is_in())
     }
@@ -200,7 +200,7 @@ impl Holds {
     fn is_frozen(&self, world: &World) -> bool {
         let mut world = world.clone();
         world.gateways[0] = Gateway::Reads(0, world.attempts[0], world.is_paid());
-        self.go_on(&mut world, 0, true);
+        self.step_gateway(&mut world, 0, true);
         world.attempts[0].terms != Terms::Lost || world.gateways[0] == Gateway::Idle
     }
 }
@@ -253,10 +253,13 @@ impl Model for Holds {
             Happening::Looks(at, gateway) => {
                 // Keep only the fields that the gateway uses, so that equivalent states compare
                 // equal.
-                let then = Attempt { seemed_over: false, was_told: false, ..last.attempts[at] };
+                let then =
+                    Attempt { seemed_over: false, refusal_confirmed: false, ..last.attempts[at] };
                 world.gateways[gateway] = Gateway::Reads(at, then, last.is_paid());
             }
-            Happening::GoesOn(gateway, is_ahead) => self.go_on(&mut world, gateway, is_ahead),
+            Happening::GoesOn(gateway, is_ahead) => {
+                self.step_gateway(&mut world, gateway, is_ahead)
+            }
         }
         Some(world)
     }
@@ -264,13 +267,13 @@ impl Model for Holds {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always(ONCE, |_, world: &World| {
-                !world.attempts.iter().all(|it| it.is_passed)
+                !world.attempts.iter().all(|it| it.is_paid_out)
             }),
             Property::always(WHOLE, |_, world: &World| {
-                world.attempts.iter().all(|it| !it.is_passed || it.shares == [Share::InTime; 2])
+                world.attempts.iter().all(|it| !it.is_paid_out || it.shares == [Share::InTime; 2])
             }),
             Property::always(STANDS, |_, world: &World| {
-                !world.attempts.iter().any(|it| it.was_told && it.is_passed)
+                !world.attempts.iter().any(|it| it.refusal_confirmed && it.is_paid_out)
             }),
             Property::always(EMPTIED, |model: &Self, world| {
                 (0..2).all(|at| model.is_emptied(world, at))
@@ -279,13 +282,14 @@ impl Model for Holds {
             Property::sometimes(
                 "all shares return, and the second attempt pays",
                 |_, world: &World| {
-                    world.attempts[0].shares == [Share::Returned; 2] && world.attempts[1].is_passed
+                    world.attempts[0].shares == [Share::Returned; 2]
+                        && world.attempts[1].is_paid_out
                 },
             ),
             Property::sometimes(
                 "one gateway passes on while the other returns",
                 |_, world: &World| {
-                    matches!(world.gateways, [Gateway::Passes(0), Gateway::Returns(0, _)])
+                    matches!(world.gateways, [Gateway::PaysOut(0), Gateway::Returns(0, _)])
                 },
             ),
             Property::sometimes("both attempts have all shares", |_, world: &World| {

@@ -39,7 +39,7 @@ pub struct Signed {
     grant: usize,
     /// The payment amount, or zero for a renewal request.
     amount: u8,
-    is_taken: bool,
+    has_arrived: bool,
 }
 
 /// A spending grant, as the journal records it.
@@ -62,7 +62,7 @@ pub struct World {
     /// The customer's balance outside the reserves.
     free: u8,
     /// For each gateway, whether it has found a grant due but not issued it yet.
-    looked: [bool; 2],
+    found_due: [bool; 2],
     was_paid: bool,
     was_away: bool,
 }
@@ -95,7 +95,7 @@ pub enum Happening {
 impl World {
     /// Iterates over the prefix of the log that the bank has received without gaps.
     fn decided(&self) -> impl Iterator<Item = &Signed> {
-        self.log.iter().take_while(|it| it.is_taken)
+        self.log.iter().take_while(|it| it.has_arrived)
     }
 
     fn promised(&self, grant: usize) -> u8 {
@@ -107,7 +107,7 @@ impl World {
     }
 
     /// Returns the amount left in the active grants, according to the journal.
-    fn open(&self) -> u8 {
+    fn remaining(&self) -> u8 {
         let total = |grant| -> u8 {
             self.decided().filter(|it| it.grant == grant).map(|it| it.amount).sum()
         };
@@ -138,16 +138,16 @@ impl World {
         }
         let reserves: u8 = self.in_force().map(|(_, grant)| grant.limit - grant.settled).sum();
         let half = LIMIT.min(self.free + reserves).div_ceil(2);
-        let size = half.min(self.free).min(LIMIT.saturating_sub(self.open()));
+        let size = half.min(self.free).min(LIMIT.saturating_sub(self.remaining()));
         (size > 0).then_some(size)
     }
 
     /// Whether a payment is still in transit although the bank has an entry under a later grant.
     fn arrives_last(&self) -> bool {
-        let late = self.log.iter().position(|it| !it.is_taken && it.amount > 0);
+        let late = self.log.iter().position(|it| !it.has_arrived && it.amount > 0);
         late.is_some_and(|at| {
             let grant = self.log[at].grant;
-            self.log[at..].iter().any(|it| it.is_taken && it.grant > grant)
+            self.log[at..].iter().any(|it| it.has_arrived && it.grant > grant)
         })
     }
 
@@ -174,15 +174,15 @@ pub struct Limits {
 }
 
 impl Limits {
-    fn take(&self, world: &mut World, at: usize) {
-        world.log[at].is_taken = true;
+    fn receive_entry(&self, world: &mut World, at: usize) {
+        world.log[at].has_arrived = true;
         let Signed { grant, amount, .. } = world.log[at];
         if !world.grants[grant].has_ended {
             world.grants[grant].settled += amount;
         }
         let reached = match self.bug {
             Some(Bug::NeverEnds) => None,
-            Some(Bug::EndsEarly) => world.log.iter().rfind(|it| it.is_taken),
+            Some(Bug::EndsEarly) => world.log.iter().rfind(|it| it.has_arrived),
             _ => world.decided().last(),
         };
         if let Some(reached) = reached.map(|it| it.grant) {
@@ -200,7 +200,7 @@ impl Model for Limits {
             log: Vec::new(),
             grants: Vec::new(),
             free: LIMIT,
-            looked: [false; 2],
+            found_due: [false; 2],
             was_paid: false,
             was_away: false,
         };
@@ -214,11 +214,11 @@ impl Model for Limits {
             actions.extend(sums.map(Happening::Pays));
             actions.extend(world.askable().map(|_| Happening::Asks));
         }
-        let open = (0..world.log.len()).filter(|at| !world.log[*at].is_taken);
+        let open = (0..world.log.len()).filter(|at| !world.log[*at].has_arrived);
         actions.extend(open.map(Happening::Arrives));
         let unknown = world.in_force().filter(|(_, grant)| !grant.is_held);
         actions.extend(unknown.map(|(at, _)| Happening::Learns(at)));
-        for (gateway, looked) in world.looked.iter().enumerate() {
+        for (gateway, looked) in world.found_due.iter().enumerate() {
             if *looked {
                 actions.extend([Happening::Issues(gateway), Happening::Crashes(gateway)]);
             } else if world.due().is_some() {
@@ -238,22 +238,22 @@ impl Model for Limits {
 
     fn next_state(&self, last: &World, happening: Happening) -> Option<World> {
         let mut world = last.clone();
-        let sign = |grant, amount| Signed { grant, amount, is_taken: false };
+        let sign = |grant, amount| Signed { grant, amount, has_arrived: false };
         match happening {
             Happening::Pays(amount) => world.log.push(sign(last.payable(amount)?, amount)),
             Happening::Asks => world.log.push(sign(last.askable()?, 0)),
             Happening::Learns(at) => world.grants[at].is_held = true,
-            Happening::Looks(gateway) => world.looked[gateway] = true,
-            Happening::Crashes(gateway) => world.looked[gateway] = false,
+            Happening::Looks(gateway) => world.found_due[gateway] = true,
+            Happening::Crashes(gateway) => world.found_due[gateway] = false,
             Happening::Issues(gateway) => {
-                world.looked[gateway] = false;
+                world.found_due[gateway] = false;
                 // Recomputing the grant is equivalent, because the journal is unchanged since the
                 // gateway read it.
                 let overtaken = self.bug == Some(Bug::WritesWhatWasOvertaken);
                 let due = last.due().or(overtaken.then_some(LIMIT / 2));
                 world.issue(due?);
             }
-            Happening::Arrives(at) => self.take(&mut world, at),
+            Happening::Arrives(at) => self.receive_entry(&mut world, at),
             Happening::PaidElsewhere => world.free -= 1,
             Happening::Wage => (world.free, world.was_paid) = (world.free + WAGE, true),
             Happening::Away => {
@@ -267,7 +267,7 @@ impl Model for Limits {
             && !matches!(happening, Happening::Learns(_))
             && self.bug != Some(Bug::WritesWhatWasOvertaken)
         {
-            world.looked = [false; 2];
+            world.found_due = [false; 2];
         }
         Some(world)
     }
@@ -275,16 +275,16 @@ impl Model for Limits {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always(COVERED, |_, world: &World| {
-                world.log.iter().filter(|it| !it.is_taken).all(|it| {
+                world.log.iter().filter(|it| !it.has_arrived).all(|it| {
                     let grant = &world.grants[it.grant];
                     grant.has_lapsed || !grant.has_ended
                 })
             }),
             Property::always(BOUNDED, |_, world: &World| {
-                world.in_force().count() <= 2 && world.open() <= LIMIT
+                world.in_force().count() <= 2 && world.remaining() <= LIMIT
             }),
             Property::always(GOES_ON, |_, world: &World| {
-                let answered = world.log.iter().all(|it| it.is_taken)
+                let answered = world.log.iter().all(|it| it.has_arrived)
                     && world.in_force().all(|(_, grant)| grant.is_held)
                     && world.due().is_none();
                 !answered || world.free == 0 || world.payable(1).is_some()
@@ -294,7 +294,7 @@ impl Model for Limits {
                 |_, world: &World| world.arrives_last(),
             ),
             Property::sometimes("both gateways find the same grant due", |_, world: &World| {
-                world.looked == [true; 2]
+                world.found_due == [true; 2]
             }),
             Property::sometimes("a fourth grant is issued", |_, world: &World| {
                 world.grants.len() == 4
@@ -306,10 +306,9 @@ impl Model for Limits {
                 },
             ),
             Property::sometimes("a payment is too late after two weeks", |_, world: &World| {
-                world
-                    .log
-                    .iter()
-                    .any(|it| it.is_taken && it.amount > 0 && world.grants[it.grant].settled == 0)
+                world.log.iter().any(|it| {
+                    it.has_arrived && it.amount > 0 && world.grants[it.grant].settled == 0
+                })
             }),
             Property::sometimes("it pays again after two weeks", |_, world: &World| {
                 let last = world.log.last();

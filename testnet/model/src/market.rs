@@ -115,7 +115,7 @@ pub struct Market {
 
 impl Market {
     /// Whether the market accepts `payment` when shown checkpoint `shown`.
-    fn takes(&self, world: &World, payment: &Taken, shown: usize) -> bool {
+    fn accepts(&self, world: &World, payment: &Taken, shown: usize) -> bool {
         let checkpoint = &world.checkpoints[shown];
         // A grant is usable only with a checkpoint that reaches its first sequence number.
         let Some(grant) = checkpoint.get(payment.grant) else { return false };
@@ -168,7 +168,7 @@ impl Model for Market {
             {
                 for (start, amount) in [(0, 1), (0, 2), (1, 1)] {
                     let payment = Taken { number, grant, start, amount };
-                    if self.takes(world, &payment, shown) {
+                    if self.accepts(world, &payment, shown) {
                         actions.push(Happening::Pays { payment, shown });
                     }
                 }

@@ -44,7 +44,7 @@ pub fn all() -> Vec<Property<Bank>> {
 pub fn laws() -> Vec<Property<Bank>> {
     vec![
         Property::always(SOLVENCY, |_, world: &World| {
-            Author::ALL.into_iter().all(|author| moved(world, author) <= author.most())
+            Author::ALL.into_iter().all(|author| total_paid(world, author) <= author.most())
         }),
         Property::always(CONSERVATION, |_, world: &World| {
             let balance = |currency| {
@@ -118,19 +118,22 @@ pub fn cases() -> Vec<Property<Bank>> {
         Property::sometimes(
             "an entry settles while the one before it is missing",
             |_, world: &World| {
-                is(world, Rest, Standing::Settled) && is(world, Part, Standing::Absent)
+                has_status(world, Rest, Standing::Settled)
+                    && has_status(world, Part, Standing::Absent)
             },
         ),
         Property::sometimes(
             "one entry is at both gateways and durable at none",
             |_, world: &World| {
-                let both = world.gateways.each_ref().map(holds);
+                let both = world.gateways.each_ref().map(unwritten_entry);
                 both[0].is_some() && both[0] == both[1]
             },
         ),
         Property::sometimes(
             "the two branches are at the two gateways at once",
-            |_, world: &World| world.gateways.each_ref().map(holds) == [Some(Whole), Some(Part)],
+            |_, world: &World| {
+                world.gateways.each_ref().map(unwritten_entry) == [Some(Whole), Some(Part)]
+            },
         ),
         Property::sometimes("a gateway is overtaken", |_, world: &World| {
             world.gateways.iter().any(|it| it.phase == Phase::Overtaken)
@@ -139,7 +142,9 @@ pub fn cases() -> Vec<Property<Bank>> {
             "what a crash lost settles at the other gateway",
             |_, world: &World| {
                 world.gateways.iter().any(|it| match it.phase {
-                    Phase::Down { lost: Lost::Intake(lost) } => is(world, lost, Standing::Settled),
+                    Phase::Down { lost: Lost::Intake(lost) } => {
+                        has_status(world, lost, Standing::Settled)
+                    }
                     _ => false,
                 })
             },
@@ -166,13 +171,14 @@ pub fn cases() -> Vec<Property<Bank>> {
         Property::sometimes(
             "the whole branch is paid and the other contested",
             |_, world: &World| {
-                is(world, Whole, Standing::Settled) && contested(world) == [Part, Rest]
+                has_status(world, Whole, Standing::Settled) && contested(world) == [Part, Rest]
             },
         ),
         Property::sometimes(
             "the other branch is paid and the whole one contested",
             |_, world: &World| {
-                let paid = is(world, Part, Standing::Settled) && is(world, Rest, Standing::Settled);
+                let paid = has_status(world, Part, Standing::Settled)
+                    && has_status(world, Rest, Standing::Settled);
                 paid && contested(world) == [Whole]
             },
         ),
@@ -180,23 +186,31 @@ pub fn cases() -> Vec<Property<Bank>> {
             "what is below is paid out of what was set aside for it",
             |_, world: &World| {
                 let contested = contested(world) == [Part] || contested(world) == [Whole];
-                contested && is(world, Below, Standing::Settled) && !ended(world)
+                contested && has_status(world, Below, Standing::Settled) && !ended(world)
             },
         ),
         Property::sometimes(
             "limits and guarantee are paid out to the last unit",
-            |_, world: &World| moved(world, Author::Equivocator) == Author::Equivocator.most(),
+            |_, world: &World| total_paid(world, Author::Equivocator) == Author::Equivocator.most(),
         ),
         Property::sometimes("the draw pays the first and leaves the second", |_, world: &World| {
-            is(world, Rest, Standing::Contested)
-                && is(world, Part, Standing::Provisional { from_spare: 1, from_guarantee: 1 })
+            has_status(world, Rest, Standing::Contested)
+                && has_status(
+                    world,
+                    Part,
+                    Standing::Provisional { from_spare: 1, from_guarantee: 1 },
+                )
         }),
         Property::sometimes("the draw pays the second and leaves the first", |_, world: &World| {
-            is(world, Part, Standing::Contested)
-                && is(world, Rest, Standing::Provisional { from_spare: 1, from_guarantee: 0 })
+            has_status(world, Part, Standing::Contested)
+                && has_status(
+                    world,
+                    Rest,
+                    Standing::Provisional { from_spare: 1, from_guarantee: 0 },
+                )
         }),
         Property::sometimes("an entry comes too late", |_, world: &World| {
-            is(world, Honest, Standing::Late)
+            has_status(world, Honest, Standing::Late)
         }),
         Property::sometimes(
             "a contradiction that came too late opens a case only",
@@ -206,12 +220,13 @@ pub fn cases() -> Vec<Property<Bank>> {
             },
         ),
         Property::sometimes("a review closes for a payee", |_, world: &World| {
-            let settled = is(world, Whole, Standing::Settled) && is(world, Rest, Standing::Settled);
+            let settled = has_status(world, Whole, Standing::Settled)
+                && has_status(world, Rest, Standing::Settled);
             settled && closed(world)
         }),
         Property::sometimes("a review closes against a payee", |_, world: &World| {
-            let taken_back = is(world, Part, Standing::Uncovered)
-                && is(world, Rest, Standing::Uncovered)
+            let taken_back = has_status(world, Part, Standing::Uncovered)
+                && has_status(world, Rest, Standing::Uncovered)
                 && world.book.balance(Author::Equivocator, Account::Payer) > 0;
             taken_back && closed(world)
         }),
@@ -221,7 +236,8 @@ pub fn cases() -> Vec<Property<Bank>> {
                 (Standing::Uncovered, Standing::Settled),
                 (Standing::Settled, Standing::Uncovered),
             ];
-            let whole = is(world, Below, Standing::Settled) && is(world, Whole, Standing::Settled);
+            let whole = has_status(world, Below, Standing::Settled)
+                && has_status(world, Whole, Standing::Settled);
             whole && closed(world) && paid.contains(&(part, rest))
         }),
         Property::sometimes("a payer gets back what nobody claimed", |_, world: &World| {
@@ -230,12 +246,12 @@ pub fn cases() -> Vec<Property<Bank>> {
     ]
 }
 
-fn is(world: &World, entry: Entry, standing: Standing) -> bool {
+fn has_status(world: &World, entry: Entry, standing: Standing) -> bool {
     world.book.standing(entry) == standing
 }
 
 /// Returns the total paid under a payer's grants, including the guarantee.
-fn moved(world: &World, author: Author) -> i8 {
+fn total_paid(world: &World, author: Author) -> i8 {
     author.entries().map(|entry| world.book.moved(entry)).sum()
 }
 
@@ -257,7 +273,7 @@ fn is_over(world: &World, author: Author) -> bool {
 }
 
 /// Returns the entry that a gateway has decided but not yet written.
-fn holds(gateway: &Gateway) -> Option<Entry> {
+fn unwritten_entry(gateway: &Gateway) -> Option<Entry> {
     match gateway.phase {
         Phase::Holding { request: Request::Submit(entry), .. } => Some(entry),
         _ => None,

@@ -113,7 +113,7 @@ impl Work<'_> {
             return self.record(Step::Stand(entry, Standing::Late));
         }
         let below = self.lowest(author).is_none_or(|lowest| entry.total() <= lowest);
-        let left = if below { self.reserve(author) } else { self.unpromised(author) };
+        let left = if below { self.reserve(author) } else { self.unallocated_reserve(author) };
         if entry.amount() <= left {
             self.settle(entry);
         } else if self.book.case(author) != Case::Open {
@@ -162,7 +162,7 @@ impl Work<'_> {
 
     /// Returns the part of the reserve that is not set aside for payments preceding the double
     /// spend.
-    fn unpromised(&self, author: Author) -> i8 {
+    fn unallocated_reserve(&self, author: Author) -> i8 {
         let lowest = self.lowest(author).unwrap_or_default();
         let below = author.entries().filter(|entry| entry.total() <= lowest);
         let paid: i8 = below.map(|entry| self.book.moved(entry)).sum();

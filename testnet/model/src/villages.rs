@@ -144,7 +144,7 @@ impl Villages {
         is_party && node.has(author, ENTRY) || author == to && node.member(author).is_some()
     }
 
-    fn meet(&self, mut nodes: [Node; 4], one: usize, other: usize) -> [Node; 4] {
+    fn sync_nodes(&self, mut nodes: [Node; 4], one: usize, other: usize) -> [Node; 4] {
         for (from, to) in [(one, other), (other, one)] {
             let sender = nodes[from];
             nodes[to].learn_time(sender.is_late);
@@ -166,17 +166,17 @@ impl Villages {
     }
 
     fn is_quiet(&self, world: &World) -> bool {
-        pairs().all(|(one, other)| self.meet(world.nodes, one, other) == world.nodes)
+        pairs().all(|(one, other)| self.sync_nodes(world.nodes, one, other) == world.nodes)
     }
 
     fn is_village_quiet(&self, world: &World) -> bool {
-        self.meet(world.nodes, SHOP, NEIGHBOUR) == world.nodes
+        self.sync_nodes(world.nodes, SHOP, NEIGHBOUR) == world.nodes
     }
 
     fn keeps_guests_out(&self, world: &World) -> bool {
         let [shop, neighbour] = [SHOP, NEIGHBOUR].map(|node| world.nodes[node]);
         let is_expired = |it: &usize| neighbour.records[*it] == 0 && shop.member(*it).is_none();
-        let after = self.meet(world.nodes, SHOP, NEIGHBOUR)[NEIGHBOUR];
+        let after = self.sync_nodes(world.nodes, SHOP, NEIGHBOUR)[NEIGHBOUR];
         AUTHORS.into_iter().filter(is_expired).all(|author| after.records[author] == 0)
     }
 }
@@ -214,7 +214,7 @@ impl Model for Villages {
                 AUTHORS.into_iter().for_each(|party| world.nodes[party].add(author, offer));
             }
             Action::Meet(one, other) => {
-                world.nodes = self.meet(world.nodes, one, other);
+                world.nodes = self.sync_nodes(world.nodes, one, other);
                 world.has_met_party |= one == STRANGER && AUTHORS.contains(&other);
             }
             Action::Uplink(at) => {

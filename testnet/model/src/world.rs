@@ -116,7 +116,7 @@ impl Bank {
     }
 
     /// Returns a gateway's next phase after it receives `request`.
-    fn asked(&self, world: &World, at: usize, request: Request) -> Phase {
+    fn handle_request(&self, world: &World, at: usize, request: Request) -> Phase {
         let view = self.view(world, at);
         let unit = view.decide(request);
         let answers_first = self.bug == Some(Bug::AnswersFirst);
@@ -148,7 +148,7 @@ impl Bank {
 
     /// Writes a gateway's pending decision, or discards it if stale, and advances the gateway's
     /// phase.
-    fn writes(&self, world: &mut World, at: usize) {
+    fn commit_pending(&self, world: &mut World, at: usize) {
         let Phase::Holding { request, unit } = world.gateways[at].phase.clone() else {
             world.gateways[at].phase = Phase::Idle;
             return;
@@ -230,9 +230,9 @@ impl Model for Bank {
         let mut world = last.clone();
         match happening {
             Happening::Asked(request) => {
-                world.gateways[at].phase = self.asked(last, at, request);
+                world.gateways[at].phase = self.handle_request(last, at, request);
             }
-            Happening::Writes => self.writes(&mut world, at),
+            Happening::Writes => self.commit_pending(&mut world, at),
             Happening::CrashesWriting => {
                 if let Phase::Holding { unit, .. } = &last.gateways[at].phase {
                     self.write(&mut world, at, &unit[..unit.len() / 2]);

@@ -126,7 +126,7 @@ impl Person {
             place: None,
             group: None,
         });
-        self.write(Kind::PAYMENT, serial, amount(minor), Some(sealing), &plaintext)
+        self.append_entry(Kind::PAYMENT, serial, amount(minor), Some(sealing), &plaintext)
     }
 
     /// Signs a refund, paid from the first spending grant if `spends`, and otherwise from the
@@ -135,14 +135,14 @@ impl Person {
         let (Payee { author: payee, sealing }, sum) = (payer.into(), amount(minor));
         let plaintext = Plaintext::Refund(Refund { payee, original, sum, memo: Text::default() });
         let spent = if spends { sum } else { Amount::ZERO };
-        self.write(Kind::REFUND, 1, spent, Some(sealing), &plaintext)
+        self.append_entry(Kind::REFUND, 1, spent, Some(sealing), &plaintext)
     }
 
     /// Signs a request for the grant after `serial`. A `limit` of 0 lets the bank choose.
     pub fn ask(&mut self, serial: u16, limit: u64) -> Made {
         let (serial, limit) = (Serial(serial + 1), amount(limit));
         let plaintext = Plaintext::GrantRequest(GrantRequest { serial, limit });
-        self.write(Kind::GRANT_REQUEST, serial.0 - 1, Amount::ZERO, None, &plaintext)
+        self.append_entry(Kind::GRANT_REQUEST, serial.0 - 1, Amount::ZERO, None, &plaintext)
     }
 
     /// Signs this payee's receipt for an entry, addressed to the payer's bank.
@@ -155,7 +155,7 @@ impl Person {
         Item::Receipt(sign(&self.network, draft, &self.secret).unwrap().into_inner()).encode()
     }
 
-    fn write(
+    fn append_entry(
         &mut self,
         kind: Kind,
         serial: u16,

@@ -61,10 +61,10 @@ impl Binaries {
         static IS_BUILT: Mutex<bool> = Mutex::new(false);
         let mut is_built = IS_BUILT.lock().unwrap_or_else(PoisonError::into_inner);
         if !*is_built {
-            bring_up_to_date(&[HUNDI, GATEWAY])?;
+            build_if_under_cargo(&[HUNDI, GATEWAY])?;
             *is_built = true;
         }
-        Ok(Self { hundi: beside(HUNDI)?, gateway: beside(GATEWAY)? })
+        Ok(Self { hundi: sibling_binary(HUNDI)?, gateway: sibling_binary(GATEWAY)? })
     }
 }
 
@@ -85,8 +85,8 @@ pub fn known_by(command: &OsStr) -> (&'static str, &'static [&'static str]) {
 /// See [`FindError`].
 pub fn judge_of(command: &OsStr) -> Result<PathBuf, FindError> {
     let (judge, starts) = known_by(command);
-    bring_up_to_date(&[&[judge], starts].concat())?;
-    beside(judge)
+    build_if_under_cargo(&[&[judge], starts].concat())?;
+    sibling_binary(judge)
 }
 
 /// Returns the path of `hundi-judges`.
@@ -94,10 +94,10 @@ pub fn judge_of(command: &OsStr) -> Result<PathBuf, FindError> {
 /// # Errors
 /// Fails if the binary is missing, or the current executable cannot be located.
 pub fn judges() -> Result<PathBuf, FindError> {
-    beside(JUDGES)
+    sibling_binary(JUDGES)
 }
 
-fn beside(name: &str) -> Result<PathBuf, FindError> {
+fn sibling_binary(name: &str) -> Result<PathBuf, FindError> {
     let here = std::env::current_exe().map_err(FindError::Here)?;
     let path = binaries_dir(&here).join(format!("{name}{}", std::env::consts::EXE_SUFFIX));
     if path.is_file() { Ok(path) } else { Err(FindError::Missing(path)) }
@@ -145,13 +145,13 @@ fn binaries_dir(executable: &Path) -> PathBuf {
 
 /// When run under Cargo, builds `programs` with this executable's profile and target directory.
 /// Cargo's progress goes to standard error.
-fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
+fn build_if_under_cargo(programs: &[&str]) -> Result<(), FindError> {
     // Skip the build if the test runner has done it, or nextest would start Cargo for every test.
     let cargo =
         std::env::var_os("CARGO").filter(|_| std::env::var_os("HUNDI_PROGRAMS_BUILT").is_none());
     let Some(cargo) = cargo else { return Ok(()) };
     let here = std::env::current_exe().map_err(FindError::Here)?;
-    let mut building = building(&cargo, &binaries_dir(&here), programs);
+    let mut building = build_command(&cargo, &binaries_dir(&here), programs);
     remove_package_variables(&mut building, std::env::vars_os().map(|(name, _)| name));
     match building.stdin(Stdio::null()).stdout(Stdio::null()).status() {
         Ok(status) if status.success() => Ok(()),
@@ -162,7 +162,7 @@ fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
     }
 }
 
-fn building(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
+fn build_command(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
     let mut command = Command::new(cargo);
     // Select the whole workspace: a subset would resolve different features and trigger
     // recompilation.
@@ -182,7 +182,7 @@ fn building(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
 }
 
 fn remove_package_variables(command: &mut Command, inherited: impl IntoIterator<Item = OsString>) {
-    for name in inherited.into_iter().filter(|name| is_of_a_package(name)) {
+    for name in inherited.into_iter().filter(|name| is_package_variable(name)) {
         command.env_remove(name);
     }
 }
@@ -190,7 +190,7 @@ fn remove_package_variables(command: &mut Command, inherited: impl IntoIterator<
 /// Returns whether `variable` is one of Cargo's per-package environment variables. Passing these to
 /// a nested Cargo would rebuild `ring` and all its dependants, which takes minutes, and then again
 /// in the outer Cargo.
-fn is_of_a_package(variable: &OsStr) -> bool {
+fn is_package_variable(variable: &OsStr) -> bool {
     let name = variable.to_string_lossy();
     name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") || name == "OUT_DIR"
 }
@@ -200,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cargo_says_of_our_package_is_not_for_the_next_cargo() {
+    fn nested_cargo_does_not_inherit_package_variables() {
         let (mut command, names) =
             (Command::new("cargo"), ["CARGO_MANIFEST_DIR", "CARGO_PKG_VERSION_MAJOR"]);
         remove_package_variables(&mut command, names.map(OsString::from));
@@ -208,12 +208,12 @@ mod tests {
         for name in names {
             assert!(removed.contains(&(OsStr::new(name), None)), "{name} is passed on");
         }
-        assert!(is_of_a_package(OsStr::new("OUT_DIR")));
-        assert!(!is_of_a_package(OsStr::new("CARGO_HOME")));
+        assert!(is_package_variable(OsStr::new("OUT_DIR")));
+        assert!(!is_package_variable(OsStr::new("CARGO_HOME")));
     }
 
     #[test]
-    fn tests_look_one_level_up() {
+    fn binaries_dir_skips_deps_directory() {
         let of = |path: &str| binaries_dir(Path::new(path));
         assert_eq!(of("/t/debug/hundi-testnet"), Path::new("/t/debug"));
         assert_eq!(of("/t/debug/deps/it-0123"), Path::new("/t/debug"));

@@ -9,13 +9,13 @@ const EXIT_LACKS: u8 = 3;
 
 fn main() -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().skip(1).collect();
-    let said = match hundi_programs::judge_of(arguments.first().map_or("".as_ref(), |it| it)) {
+    let message = match hundi_programs::judge_of(arguments.first().map_or("".as_ref(), |it| it)) {
         Ok(judge) => {
             let error = Command::new(&judge).args(arguments).exec();
             format!("cannot start {}: {error}", judge.display())
         }
         Err(error) => error.to_string(),
     };
-    eprintln!("hundi-testnet: {said}");
+    eprintln!("hundi-testnet: {message}");
     ExitCode::from(EXIT_LACKS)
 }

@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logarithms_are_those_of_the_book() {
+    fn log2_matches_known_values() {
         assert_eq!([0, 1, 2, 1 << 40].map(log2), [0, 0, 1 << 20, 40 << 20]);
         // log2(10) = 3.321928094…
         assert_eq!((log2(10) * 1_000_000) >> 20, 3_321_928);
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn the_minimum_is_that_of_small_cases() {
+    fn minimum_bytes_matches_worked_examples() {
         assert_eq!(minimum_bytes(100_000, 0, Mix::Mixed), 0);
         // One of 256 authors (8 bits), on either side (1 bit): 9 bits.
         assert_eq!(minimum_bytes(256, 1, Mix::One), 2);

@@ -68,10 +68,10 @@ struct Link<'nodes> {
     nodes: &'nodes mut [Node; 2],
     sessions: [Session; 2],
     /// Messages sent but not yet delivered, indexed by sender.
-    flying: [VecDeque<Sent>; 2],
+    in_flight: [VecDeque<Sent>; 2],
     done: [Option<bool>; 2],
     budget: u64,
-    told: Contact,
+    contact: Contact,
     apply_ns: [u64; 2],
 }
 
@@ -93,7 +93,7 @@ pub fn meet(
         meter.run(
             side,
             || Session::open(side == 0, handshake, replica, shelf, config),
-            |(_, outs)| bytes_of(outs),
+            |(_, outs)| heap_bytes(outs),
         )
     };
     let (first, first_outs) = open(0);
@@ -101,42 +101,42 @@ pub fn meet(
     let mut link = Link {
         nodes,
         sessions: [first, second],
-        flying: [VecDeque::new(), VecDeque::new()],
+        in_flight: [VecDeque::new(), VecDeque::new()],
         done: [None; 2],
         budget: budget.unwrap_or(u64::MAX),
-        told: Contact {
+        contact: Contact {
             cost: Sample { meter, contacts: 1, ..Sample::default() },
             ..Contact::default()
         },
         apply_ns: [0; 2],
     };
-    link.carry_out(0, first_outs, 0)?;
-    link.carry_out(1, second_outs, 0)?;
+    link.handle_outputs(0, first_outs, 0)?;
+    link.handle_outputs(1, second_outs, 0)?;
     link.run()?;
-    link.told.in_sync = link.done == [Some(true); 2];
-    link.told.cost.apply_ns = link.apply_ns;
-    Ok(link.told)
+    link.contact.in_sync = link.done == [Some(true); 2];
+    link.contact.cost.apply_ns = link.apply_ns;
+    Ok(link.contact)
 }
 
 impl Link<'_> {
     fn run(&mut self) -> Result<()> {
         for trip in 1..=TRIPS_MAX {
-            if self.flying.iter().all(VecDeque::is_empty) {
+            if self.in_flight.iter().all(VecDeque::is_empty) {
                 return Ok(());
             }
-            let mut arriving = std::mem::take(&mut self.flying);
+            let mut arriving = std::mem::take(&mut self.in_flight);
             // Alternate between the senders, because both directions share the byte budget.
             while arriving.iter().any(|queue| !queue.is_empty()) {
                 for (side, queue) in arriving.iter_mut().enumerate() {
                     let Some(sent) = queue.pop_front() else { continue };
                     if !self.deliver(side, sent, trip)? {
-                        self.told.cut = true;
+                        self.contact.cut = true;
                         return Ok(());
                     }
                 }
             }
-            if self.told.new_items == 0 && self.done.iter().all(Option::is_some) {
-                self.told.cost.half_trips = self.told.cost.half_trips.max(trip);
+            if self.contact.new_items == 0 && self.done.iter().all(Option::is_some) {
+                self.contact.cost.half_trips = self.contact.cost.half_trips.max(trip);
             }
         }
         Err(anyhow!("a contact takes more than {TRIPS_MAX} trips"))
@@ -153,7 +153,7 @@ impl Link<'_> {
         };
         let length = bytes.len() as u64 + LENGTH_BYTES;
         let carried = length.min(self.budget);
-        self.told.cost.sent[from] += carried;
+        self.contact.cost.sent[from] += carried;
         self.budget -= carried;
         if carried < length {
             return Ok(false);
@@ -161,44 +161,44 @@ impl Link<'_> {
         let to = 1 - from;
         let Node { replica, shelf } = &self.nodes[to];
         let session = &mut self.sessions[to];
-        let outs = self.told.cost.meter.run(
+        let outs = self.contact.cost.meter.run(
             to,
             || session.handle(&bytes, replica, shelf),
-            |outs| outs.as_ref().map_or(0, bytes_of),
+            |outs| outs.as_ref().map_or(0, heap_bytes),
         )?;
-        self.carry_out(to, outs, trip)?;
+        self.handle_outputs(to, outs, trip)?;
         Ok(true)
     }
 
-    fn carry_out(&mut self, side: usize, outs: Vec<Out>, trip: u64) -> Result<()> {
+    fn handle_outputs(&mut self, side: usize, outs: Vec<Out>, trip: u64) -> Result<()> {
         for out in outs {
             match out {
-                Out::Send(bytes) => self.flying[side].push_back(Sent::Message(bytes)),
-                Out::SendItem(key) => self.flying[side].push_back(Sent::Item(key)),
-                Out::Received(item) => self.take(side, &item, trip)?,
+                Out::Send(bytes) => self.in_flight[side].push_back(Sent::Message(bytes)),
+                Out::SendItem(key) => self.in_flight[side].push_back(Sent::Item(key)),
+                Out::Received(item) => self.apply_item(side, &item, trip)?,
                 Out::Done { in_sync } => self.done[side] = Some(in_sync),
             }
         }
         Ok(())
     }
 
-    fn take(&mut self, side: usize, item: &[u8], trip: u64) -> Result<()> {
+    fn apply_item(&mut self, side: usize, item: &[u8], trip: u64) -> Result<()> {
         let from = thread_ns();
         let status = self.nodes[side].take(item)?;
         self.apply_ns[side] += thread_ns().saturating_sub(from);
         if status.is_new() {
-            let cost = &mut self.told.cost;
+            let cost = &mut self.contact.cost;
             cost.items[1 - side] += item.len() as u64;
             cost.half_trips = trip;
             cost.half_trips_first.get_or_insert(trip);
-            self.told.new_items += 1;
+            self.contact.new_items += 1;
         }
         Ok(())
     }
 }
 
 /// Returns the heap size of a session's outputs, which is excluded from the session's memory.
-fn bytes_of(outs: &Vec<Out>) -> usize {
+fn heap_bytes(outs: &Vec<Out>) -> usize {
     let inside = outs.iter().map(|out| match out {
         Out::Send(bytes) | Out::Received(bytes) => bytes.capacity(),
         Out::SendItem(_) | Out::Done { .. } => 0,
@@ -215,37 +215,37 @@ mod tests {
     use rand_chacha::rand_core::SeedableRng;
 
     #[test]
-    fn every_byte_is_counted_and_what_was_missing_is_what_arrives() {
+    fn contact_transfers_exactly_missing_items() {
         let world = World::new(1, 60, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut pair = Pair::new(&world);
-        let mut dice = ChaCha8Rng::seed_from_u64(1);
-        let difference = pair.differ(Mix::Mixed, Placement::Scattered, 20, &mut dice).unwrap();
-        let told = meet(&mut pair.nodes, &[1; 32], Opening::Blind, None).unwrap();
-        assert!(told.in_sync && !told.cut);
-        assert_eq!(told.cost.items, difference.bytes());
-        assert_eq!(told.new_items, difference.only.iter().map(Vec::len).sum::<usize>() as u64);
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let difference = pair.differ(Mix::Mixed, Placement::Scattered, 20, &mut rng).unwrap();
+        let contact = meet(&mut pair.nodes, &[1; 32], Opening::Blind, None).unwrap();
+        assert!(contact.in_sync && !contact.cut);
+        assert_eq!(contact.cost.items, difference.bytes());
+        assert_eq!(contact.new_items, difference.only.iter().map(Vec::len).sum::<usize>() as u64);
         let [a, b] = &pair.nodes;
         assert_eq!(a.replica.digest(), b.replica.digest());
-        assert!(told.cost.metadata().iter().all(|bytes| *bytes > 0));
-        assert!(told.cost.half_trips_first.unwrap() <= told.cost.half_trips);
+        assert!(contact.cost.metadata().iter().all(|bytes| *bytes > 0));
+        assert!(contact.cost.half_trips_first.unwrap() <= contact.cost.half_trips);
     }
 
     #[test]
-    fn a_cut_link_carries_its_budget_and_no_byte_more() {
+    fn cut_link_stops_at_byte_budget() {
         let world = World::new(1, 60, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut whole = None;
         for budget in [1, 100, 5_000] {
             let mut pair = Pair::new(&world);
-            let mut dice = ChaCha8Rng::seed_from_u64(1);
-            let difference = pair.differ(Mix::Mixed, Placement::Scattered, 20, &mut dice).unwrap();
-            let told = meet(&mut pair.nodes, &[1; 32], Opening::Blind, Some(budget)).unwrap();
-            assert!(told.cut && !told.in_sync);
-            assert_eq!(told.cost.total(), budget);
+            let mut rng = ChaCha8Rng::seed_from_u64(1);
+            let difference = pair.differ(Mix::Mixed, Placement::Scattered, 20, &mut rng).unwrap();
+            let contact = meet(&mut pair.nodes, &[1; 32], Opening::Blind, Some(budget)).unwrap();
+            assert!(contact.cut && !contact.in_sync);
+            assert_eq!(contact.cost.total(), budget);
             whole = Some((pair, difference));
         }
         // The next contact transfers the items that the truncated contact missed.
         let (mut pair, difference) = whole.unwrap();
-        let told = meet(&mut pair.nodes, &[2; 32], Opening::Blind, None).unwrap();
-        assert!(told.in_sync && told.cost.missing() <= difference.bytes().iter().sum());
+        let contact = meet(&mut pair.nodes, &[2; 32], Opening::Blind, None).unwrap();
+        assert!(contact.in_sync && contact.cost.missing() <= difference.bytes().iter().sum());
     }
 }

@@ -27,19 +27,19 @@ const CONNECTIONS: usize = 64;
 /// Number of customers in the first phase.
 const CUSTOMERS: usize = 1_000;
 /// Number of customers in the first phase with `--quick`.
-const QUICK: usize = 64;
+const QUICK_CUSTOMERS: usize = 64;
 /// Factor by which the number of customers grows for the second phase.
-const TIMES: usize = 10;
+const GROWTH_FACTOR: usize = 10;
 /// Opening balance of each account, in minor units. Large enough never to run out.
 const FUND_MINOR: u64 = 1_000_000_000;
 /// Throughput target, in payments per second.
-const PER_S: u64 = 5_000;
-const P95_MS: u64 = 50;
+const PAYMENTS_PER_S_MIN: u64 = 5_000;
+const P95_MS_MAX: u64 = 50;
 /// Maximum median latency with ten times the customers, in percent of the baseline. Allows for
 /// run-to-run noise.
-const GROWTH_PERCENT: u64 = 130;
+const GROWTH_PERCENT_MAX: u64 = 130;
 /// Maximum gateway memory at the end of a phase, in percent of that after its first tenth.
-const MEMORY_PERCENT: u64 = 125;
+const MEMORY_PERCENT_MAX: u64 = 125;
 
 /// Options for the customer API benchmark.
 #[derive(Clone, Copy, Debug, Args)]
@@ -57,7 +57,7 @@ pub struct CounterArgs {
 
 /// Throughput, latency and memory growth measured in one phase.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Part {
+pub(super) struct PhaseStats {
     pub(super) count: u64,
     pub(super) per_s: u64,
     p50_us: u64,
@@ -71,27 +71,28 @@ pub(super) struct Part {
 /// Fails if the gateway returns an error, or on interruption.
 pub fn run(args: &CounterArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let (dir, customers) = (tempfile::tempdir()?, if args.quick { QUICK } else { CUSTOMERS });
+    let (dir, customers) =
+        (tempfile::tempdir()?, if args.quick { QUICK_CUSTOMERS } else { CUSTOMERS });
     let home = dir.path().join("bank");
     let people = open(dir.path(), &home)?;
     let gateway = &people.0;
     let mut logins = Vec::new();
-    welcome(gateway.client(), people.1, &mut logins, customers)?;
-    let lasts = Duration::from_secs(args.seconds);
-    let few = pay(gateway, people.1, &logins, lasts, "few")?;
-    welcome(gateway.client(), people.1, &mut logins, customers * TIMES)?;
-    let many = pay(gateway, people.1, &logins, lasts, "many")?;
+    add_customers(gateway.client(), people.1, &mut logins, customers)?;
+    let duration = Duration::from_secs(args.seconds);
+    let few = pay(gateway, people.1, &logins, duration, "few")?;
+    add_customers(gateway.client(), people.1, &mut logins, customers * GROWTH_FACTOR)?;
+    let many = pay(gateway, people.1, &logins, duration, "many")?;
     // Repeat the baseline afterwards, because the gateway's history grows and the machine's speed
     // drifts.
-    let again = pay(gateway, people.1, &logins[..customers], lasts, "few again")?;
+    let again = pay(gateway, people.1, &logins[..customers], duration, "few again")?;
     let growth_percent = many.p50_us * 200 / (few.p50_us + again.p50_us).max(1);
-    let engine_per_s = decide(customers, if args.quick { 2_000 } else { 200_000 })?;
+    let engine_per_s = engine_throughput(customers, if args.quick { 2_000 } else { 200_000 })?;
     let mut expectations = Expectations::default();
     if !args.quick {
-        expectations.at_least("per_s", few.per_s, PER_S);
-        expectations.at_most("p95_ms", few.p95_us.div_ceil(1_000), P95_MS);
-        expectations.at_most("growth_percent", growth_percent, GROWTH_PERCENT);
-        expectations.at_most("memory_percent", many.memory_percent, MEMORY_PERCENT);
+        expectations.at_least("per_s", few.per_s, PAYMENTS_PER_S_MIN);
+        expectations.at_most("p95_ms", few.p95_us.div_ceil(1_000), P95_MS_MAX);
+        expectations.at_most("growth_percent", growth_percent, GROWTH_PERCENT_MAX);
+        expectations.at_most("memory_percent", many.memory_percent, MEMORY_PERCENT_MAX);
     }
     let facts = json!({
         "connections": CONNECTIONS,
@@ -172,7 +173,7 @@ pub(super) fn person(status: &Value, number: usize) -> Result<Person> {
 }
 
 /// Creates, funds and logs in customers until `logins` has `until` elements.
-pub(super) fn welcome(
+pub(super) fn add_customers(
     bank: &Client,
     people: SocketAddr,
     logins: &mut Vec<Login>,
@@ -222,14 +223,14 @@ pub(super) fn pay(
     gateway: &Process,
     people: SocketAddr,
     logins: &[Login],
-    lasts: Duration,
+    duration: Duration,
     part: &str,
-) -> Result<Part> {
+) -> Result<PhaseStats> {
     let begun = Instant::now();
     let one = |number: usize| -> Result<Vec<u64>> {
         let (mut connection, mut times) = (Connection::open(people)?, Vec::new());
         for round in 0.. {
-            if begun.elapsed() >= lasts {
+            if begun.elapsed() >= duration {
                 break;
             }
             let payer = (number + round * CONNECTIONS) % logins.len();
@@ -245,7 +246,7 @@ pub(super) fn pay(
     let (times, memory) = thread::scope(|scope| -> Result<(Vec<u64>, u64)> {
         let one = &one;
         let all: Vec<_> = (0..CONNECTIONS).map(|at| scope.spawn(move || one(at))).collect();
-        thread::sleep(lasts / 10);
+        thread::sleep(duration / 10);
         let early = gateway.resident_kb()?;
         let mut times = Vec::new();
         for one in all {
@@ -260,7 +261,7 @@ pub(super) fn pay(
     ensure!(!sorted.is_empty(), "nothing was paid");
     let at = |percent: usize| sorted[(sorted.len() - 1) * percent / 100];
     let per_s = sorted.len() as u64 * 1_000 / elapsed;
-    Ok(Part {
+    Ok(PhaseStats {
         count: sorted.len() as u64,
         per_s,
         p50_us: at(50),
@@ -334,7 +335,7 @@ impl Connection {
 }
 
 /// Measures transfers per second of the in-memory ledger alone, without disk or HTTP.
-fn decide(customers: usize, transfers: usize) -> Result<u64> {
+fn engine_throughput(customers: usize, transfers: usize) -> Result<u64> {
     let bank = hundi_people::Bank::new(BANK, [1, 2, 3, 4]);
     let (network, keys) = (hundi_people::network("counter", 0, 3_600, &[bank]), bank.keys());
     let books = Bank::new(network.clone(), BANK, Profile::default());

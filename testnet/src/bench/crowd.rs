@@ -5,7 +5,7 @@
 mod phones;
 
 use super::counter::{
-    Connection, Login, Part, hundredths, open, pay, person, thousandths, welcome,
+    Connection, Login, PhaseStats, add_customers, hundredths, open, pay, person, thousandths,
 };
 use crate::town::expect::Expectations;
 use crate::town::process::{Process, check_interrupted};
@@ -31,19 +31,19 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{self, Message};
 
 /// Numbers of phones, event subscribers and unread events in a full run.
-const MANY: [usize; 3] = [10_000, 1_000, 1_000_000];
-const QUICK: [usize; 3] = [400, 20, 500];
+const FULL_SIZES: [usize; 3] = [10_000, 1_000, 1_000_000];
+const QUICK_SIZES: [usize; 3] = [400, 20, 500];
 /// Number of sequential payments in a latency measurement.
-const SINGLY: usize = 300;
+const SEQUENTIAL_PAYMENTS: usize = 300;
 /// Number of phone payments whose delivery to the payee is timed.
-const TOLD: usize = 3;
+const DELIVERY_SAMPLES: usize = 3;
 /// Interval between polling requests from all open wallets combined, at the rate that the gateway
 /// prescribes.
-const ASK_EVERY: Duration = Duration::from_micros(2_500);
+const POLL_INTERVAL: Duration = Duration::from_micros(2_500);
 /// Maximum cost under load, in percent of the baseline. Allows for run-to-run noise.
-const SLOWER_PERCENT: u64 = 130;
-const PAID: &str = "payment.settled";
-const PHONE_KB: u64 = 64;
+const SLOWDOWN_PERCENT_MAX: u64 = 130;
+const SETTLED_EVENT: &str = "payment.settled";
+const PHONE_KB_MAX: u64 = 64;
 
 /// Options for the connected-clients benchmark.
 #[derive(Clone, Copy, Debug, Args)]
@@ -64,12 +64,12 @@ struct Bench {
     gateway: Process,
     people: SocketAddr,
     logins: Vec<Login>,
-    lasts: Duration,
+    duration: Duration,
     runtime: Runtime,
     facts: serde_json::Map<String, Value>,
     expectations: Expectations,
     /// Whether the time and memory targets are checked. False with `--quick`.
-    is_whole: bool,
+    checks_targets: bool,
 }
 
 /// Runs the connected-clients benchmark.
@@ -77,7 +77,7 @@ struct Bench {
 /// # Errors
 /// Fails if the gateway returns an error, or on interruption.
 pub fn run(args: &CrowdArgs) -> Result<Report> {
-    let [phones, followers, events] = if args.quick { QUICK } else { MANY };
+    let [phones, followers, events] = if args.quick { QUICK_SIZES } else { FULL_SIZES };
     let files = hundi_node::serve::open_files();
     ensure!(
         files >= 2 * phones as u64,
@@ -87,18 +87,18 @@ pub fn run(args: &CrowdArgs) -> Result<Report> {
     let (progress, dir) = (Progress::new(Instant::now()), tempfile::tempdir()?);
     let (gateway, people) = open(dir.path(), &dir.path().join("bank"))?;
     let mut logins = Vec::new();
-    welcome(gateway.client(), people, &mut logins, phones + 1)?;
+    add_customers(gateway.client(), people, &mut logins, phones + 1)?;
     let (lasts, runtime) = (Duration::from_secs(args.seconds), Runtime::new()?);
     let (facts, expectations) = Default::default();
     let mut bench = Bench {
         gateway,
         people,
         logins,
-        lasts,
+        duration: lasts,
         runtime,
         facts,
         expectations,
-        is_whole: !args.quick,
+        checks_targets: !args.quick,
     };
     bench.phones(phones)?;
     bench.followers(followers)?;
@@ -113,11 +113,11 @@ pub fn run(args: &CrowdArgs) -> Result<Report> {
 }
 
 /// Returns a WebSocket configuration with small buffers, to save memory on low-traffic sockets.
-fn small() -> Option<WebSocketConfig> {
+fn small_buffers() -> Option<WebSocketConfig> {
     Some(WebSocketConfig::default().read_buffer_size(2_048).write_buffer_size(0))
 }
 
-fn following(address: SocketAddr, token: &str, after: &str) -> Result<Request> {
+fn subscribe_request(address: SocketAddr, token: &str, after: &str) -> Result<Request> {
     let mut request =
         format!("ws://{address}/v1/events/socket?after={after}").into_client_request()?;
     request.headers_mut().insert("authorization", format!("Bearer {token}").parse()?);
@@ -130,20 +130,22 @@ pub(super) fn with_followers(
     runtime: &Runtime,
     people: SocketAddr,
     logins: &[Login],
-    pay: impl FnOnce() -> Result<Part>,
-) -> Result<(Part, u64)> {
+    pay: impl FnOnce() -> Result<PhaseStats>,
+) -> Result<(PhaseStats, u64)> {
     let (heard, mut all) = (Arc::new(AtomicU64::new(0)), JoinSet::new());
     for login in logins {
-        let request = following(people, &login.token, "now")?;
+        let request = subscribe_request(people, &login.token, "now")?;
         let (socket, _) = runtime.block_on(tokio_tungstenite::connect_async_with_config(
             request,
-            small(),
+            small_buffers(),
             true,
         ))?;
         let heard = Arc::clone(&heard);
         let hears = socket.for_each(move |message| {
             heard.fetch_add(
-                message.is_ok_and(|it| it.to_text().is_ok_and(|it| it.contains(PAID))).into(),
+                message
+                    .is_ok_and(|it| it.to_text().is_ok_and(|it| it.contains(SETTLED_EVENT)))
+                    .into(),
                 Ordering::Relaxed,
             );
             std::future::ready(())
@@ -163,7 +165,7 @@ pub(super) fn with_followers(
 }
 
 impl Bench {
-    fn note(&mut self, name: &str, value: impl Into<Value>) {
+    fn record(&mut self, name: &str, value: impl Into<Value>) {
         self.facts.insert(name.to_owned(), value.into());
     }
 
@@ -171,17 +173,17 @@ impl Bench {
     /// target.
     fn compare(&mut self, name: &str, with: u64, without: u64) {
         let percent = with * 100 / without.max(1);
-        self.note(&format!("{name}_ratio"), hundredths(percent));
-        if self.is_whole {
-            self.expectations.at_most(format!("{name}_percent"), percent, SLOWER_PERCENT);
+        self.record(&format!("{name}_ratio"), hundredths(percent));
+        if self.checks_targets {
+            self.expectations.at_most(format!("{name}_percent"), percent, SLOWDOWN_PERCENT_MAX);
         }
     }
 
     /// Returns the median latency of sequential payments, in microseconds.
-    fn singly(&self, part: &str) -> Result<u64> {
+    fn sequential_latency_us(&self, part: &str) -> Result<u64> {
         let (mut connection, mut times) = (Connection::open(self.people)?, Vec::new());
         let body = json!({ "to": self.logins[1].account, "amount_minor": 1 }).to_string();
-        for round in 0..SINGLY {
+        for round in 0..SEQUENTIAL_PAYMENTS {
             let since = Instant::now();
             connection.post(
                 "/v1/payments",
@@ -190,25 +192,25 @@ impl Bench {
                 &body,
             )?;
             times.push(u64::try_from(since.elapsed().as_micros())?);
-            thread::sleep(self.lasts / SINGLY as u32);
+            thread::sleep(self.duration / SEQUENTIAL_PAYMENTS as u32);
         }
         times.sort_unstable();
-        Ok(times[SINGLY / 2])
+        Ok(times[SEQUENTIAL_PAYMENTS / 2])
     }
 
     /// Polls the payment history for each wallet in turn, until `stop` is set.
-    fn ask(&self, status: &Value, over: &AtomicBool) -> Result<()> {
+    fn poll_history(&self, status: &Value, stop: &AtomicBool) -> Result<()> {
         let (mut connection, origin) =
             (Connection::open(self.people)?, format!("http://{}", self.people));
         let (begun, mut numbers) = (Instant::now(), (2..self.logins.len()).cycle().zip(1..));
-        while let Some((number, asked)) = numbers.next().filter(|_| !over.load(Ordering::Relaxed)) {
+        while let Some((number, asked)) = numbers.next().filter(|_| !stop.load(Ordering::Relaxed)) {
             let (person, at) =
                 (person(status, number)?, SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs());
             let about = format!("from={at}&limit=200");
             let signature = person.inquire(&origin, &about, at).to_string();
             let question = json!({ "author": person.author.to_string(), "at": at, "about": about, "signature": signature });
             connection.post("/v1/account/payments", "", "", &question.to_string())?;
-            thread::sleep((ASK_EVERY * asked).saturating_sub(begun.elapsed()));
+            thread::sleep((POLL_INTERVAL * asked).saturating_sub(begun.elapsed()));
         }
         Ok(())
     }
@@ -226,27 +228,27 @@ impl Bench {
         // submits the payments.
         let mut pay_first = |phones: &mut Phones| -> Result<u64> {
             let once = |_| self.runtime.block_on(phones.pay_first(payer.pay(&payee, 1)));
-            let mut times = (0..TOLD).map(once).collect::<Result<Vec<_>>>()?;
+            let mut times = (0..DELIVERY_SAMPLES).map(once).collect::<Result<Vec<_>>>()?;
             times.sort_unstable();
-            Ok(u64::try_from(times[TOLD / 2].as_millis())?)
+            Ok(u64::try_from(times[DELIVERY_SAMPLES / 2].as_millis())?)
         };
         self.runtime.block_on(phones.connect(2))?;
         let told_alone = pay_first(&mut phones)?;
         let (alone, before_kb, begun) =
-            (self.singly("alone")?, self.gateway.resident_kb()?, Instant::now());
+            (self.sequential_latency_us("alone")?, self.gateway.resident_kb()?, Instant::now());
         self.runtime.block_on(phones.connect(count))?;
         let (connect, over) = (begun.elapsed(), AtomicBool::new(false));
         let beside = |phones: &mut Phones, part| {
             thread::scope(|scope| {
-                let pays = scope.spawn(|| self.singly(part));
-                self.runtime.block_on(phones.serve_until(|_| pays.is_finished()))?;
+                let pays = scope.spawn(|| self.sequential_latency_us(part));
+                self.runtime.block_on(phones.run_until(|_| pays.is_finished()))?;
                 pays.join().ok().context("the payer broke down")?
             })
         };
         // Measure twice, because newly connected phones sync more often than long-connected ones.
         let (arrived, held) = (beside(&mut phones, "arrived")?, beside(&mut phones, "held")?);
         let (asked, told) = thread::scope(|scope| -> Result<_> {
-            let asks = scope.spawn(|| self.ask(&status, &over));
+            let asks = scope.spawn(|| self.poll_history(&status, &over));
             let both =
                 beside(&mut phones, "asked").and_then(|it| Ok((it, pay_first(&mut phones)?)));
             over.store(true, Ordering::Relaxed);
@@ -254,34 +256,35 @@ impl Bench {
         })?;
         let each_kb = self.gateway.resident_kb()?.saturating_sub(before_kb) / count as u64;
         self.expectations.equal("phones_connected", &count, &phones.connected());
-        if self.is_whole {
-            self.expectations.at_most("phone_kb", each_kb, PHONE_KB);
+        if self.checks_targets {
+            self.expectations.at_most("phone_kb", each_kb, PHONE_KB_MAX);
         }
-        self.note("phones", count);
-        self.note("phones_connect_s", connect.as_secs());
-        self.note("phone_kb", each_kb);
-        self.note("payment_ms_alone", thousandths(alone));
-        self.note("payment_ms_phones_arrived", thousandths(arrived));
-        self.note("payment_ms_phones_held", thousandths(held));
-        self.note("payment_ms_phones_asking", thousandths(asked));
+        self.record("phones", count);
+        self.record("phones_connect_s", connect.as_secs());
+        self.record("phone_kb", each_kb);
+        self.record("payment_ms_alone", thousandths(alone));
+        self.record("payment_ms_phones_arrived", thousandths(arrived));
+        self.record("payment_ms_phones_held", thousandths(held));
+        self.record("payment_ms_phones_asking", thousandths(asked));
         self.compare("payment_phones_held", held, alone);
-        self.note("payee_told_ms_alone", told_alone);
-        self.note("payee_told_ms_phones_asking", told);
+        self.record("payee_told_ms_alone", told_alone);
+        self.record("payee_told_ms_phones_asking", told);
         Ok(())
     }
 
     /// Measures throughput while every customer is subscribed to their own account, so that each
     /// payment yields two events.
     fn followers(&mut self, count: usize) -> Result<()> {
-        let pay = |part| pay(&self.gateway, self.people, &self.logins[..count], self.lasts, part);
+        let pay =
+            |part| pay(&self.gateway, self.people, &self.logins[..count], self.duration, part);
         let before = pay("before")?;
         let (followed, received) =
             with_followers(&self.runtime, self.people, &self.logins[..count], || pay("followed"))?;
         let without = (before.per_s + pay("after")?.per_s) / 2;
         self.expectations.equal("events_heard", &(2 * followed.count), &received);
-        self.note("followers", count);
-        self.note("per_s_alone", without);
-        self.note("per_s_followed", followed.per_s);
+        self.record("followers", count);
+        self.record("per_s_alone", without);
+        self.record("per_s_followed", followed.per_s);
         self.compare("followed", without, followed.per_s);
         Ok(())
     }
@@ -298,7 +301,7 @@ impl Bench {
         );
         let connect = |after: &str| -> Result<_> {
             let opened = tungstenite::client(
-                following(address, token, after)?,
+                subscribe_request(address, token, after)?,
                 TcpStream::connect(address)?,
             );
             Ok(opened.ok().context("the feed does not open")?.0)
@@ -312,7 +315,7 @@ impl Bench {
                 &self.gateway,
                 self.people,
                 &self.logins,
-                self.lasts,
+                self.duration,
                 &format!("unread-{paid}"),
             )?
             .count;
@@ -329,7 +332,7 @@ impl Bench {
                         .as_str()
                         .context("an event has a cursor")?
                         .clone_into(&mut cursor);
-                    read += u64::from(event["type"] == PAID);
+                    read += u64::from(event["type"] == SETTLED_EVENT);
                     if read % 10_000 == 0 {
                         most_kb = most_kb.max(self.gateway.resident_kb()?);
                     }
@@ -340,12 +343,16 @@ impl Bench {
         }
         let read_per_s = read * 1_000 / u64::try_from(begun.elapsed().as_millis())?.max(1);
         let left: Value = bank.get(&format!("/v1/events?after={cursor}"))?;
-        self.expectations.equal("payments_left", &0, &left.to_string().matches(PAID).count());
-        self.note("unread_events", paid);
-        self.note("read_per_s", read_per_s);
-        self.note("memory_mb_before", before_kb / 1_024);
-        self.note("memory_mb_unread", unread_kb / 1_024);
-        self.note("memory_mb_read", most_kb / 1_024);
+        self.expectations.equal(
+            "payments_left",
+            &0,
+            &left.to_string().matches(SETTLED_EVENT).count(),
+        );
+        self.record("unread_events", paid);
+        self.record("read_per_s", read_per_s);
+        self.record("memory_mb_before", before_kb / 1_024);
+        self.record("memory_mb_unread", unread_kb / 1_024);
+        self.record("memory_mb_read", most_kb / 1_024);
         self.compare("memory_with_slow_reader", most_kb, before_kb);
         Ok(())
     }

@@ -120,14 +120,14 @@ impl<'world> Pair<'world> {
         mix: Mix,
         placement: Placement,
         authors: usize,
-        dice: &mut ChaCha8Rng,
+        rng: &mut ChaCha8Rng,
     ) -> Result<Difference> {
         let mut difference = Difference::default();
-        let chosen = self.choose(placement, authors, dice);
+        let chosen = self.choose(placement, authors, rng);
         for (at, number) in chosen.into_iter().enumerate() {
             let side = at / 4 % 2;
             match mix.kind(at) {
-                Kind::Absent => self.add_author(placement, side, dice, &mut difference)?,
+                Kind::Absent => self.add_author(placement, side, rng, &mut difference)?,
                 Kind::Both => {
                     self.append(placement, number, side, &mut difference)?;
                     self.append(placement, number, 1 - side, &mut difference)?;
@@ -144,7 +144,7 @@ impl<'world> Pair<'world> {
         Ok(difference)
     }
 
-    fn choose(&self, placement: Placement, authors: usize, dice: &mut ChaCha8Rng) -> Vec<usize> {
+    fn choose(&self, placement: Placement, authors: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
         let by_time = &self.world.by_time;
         let authors = authors.min(by_time.len());
         match placement {
@@ -153,7 +153,7 @@ impl<'world> Pair<'world> {
                 let mut chosen = BTreeSet::new();
                 let mut ordered = Vec::with_capacity(authors);
                 while ordered.len() < authors {
-                    let number = below(dice, by_time.len());
+                    let number = random_below(rng, by_time.len());
                     if chosen.insert(number) {
                         ordered.push(number);
                     }
@@ -167,19 +167,21 @@ impl<'world> Pair<'world> {
         &mut self,
         placement: Placement,
         side: usize,
-        dice: &mut ChaCha8Rng,
+        rng: &mut ChaCha8Rng,
         difference: &mut Difference,
     ) -> Result<()> {
         let number = self.world.writers.len() as u64 + self.added;
         self.added += 1;
         let time = match placement {
             Placement::Recent => self.newest + 1,
-            Placement::Scattered => self.world.writers[below(dice, self.world.writers.len())].time,
+            Placement::Scattered => {
+                self.world.writers[random_below(rng, self.world.writers.len())].time
+            }
         };
         let (writer, items) = self.world.signer.enrol(number, time)?;
         self.newest = self.newest.max(writer.time);
         for item in items {
-            self.give(side, item, difference)?;
+            self.add_item(side, item, difference)?;
         }
         Ok(())
     }
@@ -199,10 +201,10 @@ impl<'world> Pair<'world> {
         self.newest = self.newest.max(time);
         let item = self.world.signer.pay(&mut writer, time)?;
         self.grown.insert(number, writer);
-        self.give(side, item, difference)
+        self.add_item(side, item, difference)
     }
 
-    fn give(
+    fn add_item(
         &mut self,
         side: usize,
         (piece, _): (Piece, VerifiedItem),
@@ -217,8 +219,8 @@ impl<'world> Pair<'world> {
     }
 }
 
-fn below(dice: &mut ChaCha8Rng, bound: usize) -> usize {
-    usize::try_from(dice.next_u64() % bound.max(1) as u64).unwrap_or(0)
+fn random_below(rng: &mut ChaCha8Rng, bound: usize) -> usize {
+    usize::try_from(rng.next_u64() % bound.max(1) as u64).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -228,12 +230,12 @@ mod tests {
     use rand_chacha::rand_core::SeedableRng;
 
     #[test]
-    fn the_mix_is_what_it_says() {
+    fn mixed_difference_has_expected_item_counts() {
         let world = World::new(1, 40, Shape { enrolled: true, entries: 2 }).unwrap();
-        let mut dice = ChaCha8Rng::seed_from_u64(1);
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
         for placement in [Placement::Scattered, Placement::Recent] {
             let mut pair = Pair::new(&world);
-            let difference = pair.differ(Mix::Mixed, placement, 16, &mut dice).unwrap();
+            let difference = pair.differ(Mix::Mixed, placement, 16, &mut rng).unwrap();
             // Of the 16 authors, 8 have one extra entry on each side, 4 are absent from one side (4
             // items each), and 4 have five extra entries. The sides alternate.
             assert_eq!(difference.only.each_ref().map(Vec::len), [8 + 2 * 4 + 2 * 5; 2]);

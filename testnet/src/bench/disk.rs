@@ -9,13 +9,13 @@ mod device;
 mod meeting;
 
 use super::Options;
-use super::facts::{Facts, SESSION_BYTES_MAX};
+use super::facts::{Results, SESSION_BYTES_MAX};
 use super::measure::thread_ns;
 use super::signer::{BATCH, Shape, Signer};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use anyhow::{Context, Result, ensure};
-use device::{Device, Work};
+use device::{Device, PublishCost};
 use hundi_ledger::record::item::Item;
 use hundi_node::engine::limits::PUBLISH_ITEMS_MAX;
 use rand_chacha::ChaCha8Rng;
@@ -97,7 +97,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    fn expect(&self, facts: &mut Facts, grouped: &Rate) {
+    fn check_targets(&self, facts: &mut Results, grouped: &Rate) {
         let mut at_most = |what: &str, measured, limit| {
             facts.expectations.at_most(
                 format!("{} entries on disk: {what}", self.entries),
@@ -137,7 +137,7 @@ impl Rate {
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
-pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
+pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -> Result<()> {
     let authors = options.authors;
     let dir = tempfile::tempdir().context("cannot make a directory for the store")?;
     let signer = Signer::new(SEED, SHAPE)?;
@@ -164,7 +164,7 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
     // Keep only each author's last entry: the earlier ones have already been applied.
     let fresh: Vec<_> =
         signed.into_iter().skip(GROUP as usize).step_by(GROUP as usize + 1).collect();
-    let met = meeting::meet(&device, &fresh)?;
+    let met = meeting::sync_copies(&device, &fresh)?;
     let closed = device.close();
 
     let disk = Disk {
@@ -192,7 +192,7 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
         session_bytes: met.session_bytes,
         unequal: met.unequal,
     };
-    disk.expect(facts, &grouped);
+    disk.check_targets(facts, &grouped);
     facts.disk = Some(disk);
     Ok(())
 }
@@ -216,11 +216,11 @@ fn fill(dir: &std::path::Path, signer: &Signer, authors: usize) -> Result<()> {
 
 /// Returns distinct random indices of the authors that will add entries.
 fn choose(authors: usize) -> Vec<usize> {
-    let mut dice = ChaCha8Rng::seed_from_u64(SEED);
+    let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     let wanted = authors.min(2 * SCATTERED_AUTHORS);
     let (mut seen, mut chosen) = (BTreeSet::new(), Vec::with_capacity(wanted));
     while chosen.len() < wanted {
-        let number = usize::try_from(dice.next_u64() % authors as u64).unwrap_or(0);
+        let number = usize::try_from(rng.next_u64() % authors as u64).unwrap_or(0);
         if seen.insert(number) {
             chosen.push(number);
         }
@@ -258,7 +258,7 @@ fn apply(device: &mut Device, fresh: &[Vec<u8>]) -> Result<Rate> {
             entry.verify()?;
         }
         rate.verified_ns += thread_ns().saturating_sub(from);
-        let Work { applied_ns, stored_ns } = device.publish(items.to_vec())?;
+        let PublishCost { applied_ns, stored_ns } = device.publish(items.to_vec())?;
         rate.applied_ns += applied_ns;
         rate.stored_ns += stored_ns;
     }
@@ -271,7 +271,7 @@ mod tests {
     use crate::bench::world::World;
 
     #[test]
-    fn the_store_holds_the_world_and_opens_as_it_was() {
+    fn filled_store_reopens_applies_and_syncs() {
         let shape = Shape { entries: 3, ..SHAPE };
         let world = World::new(9, 30, shape).unwrap();
         let signer = Signer::new(9, shape).unwrap();
@@ -286,13 +286,14 @@ mod tests {
         assert!(rate.verified_ns > 0 && rate.applied_ns > 0);
         assert_eq!(device.engine().status().entries, 130);
         let others: Vec<usize> = (20..30).collect();
-        let met = meeting::meet(&device, &next_entries(&signer, &others, 1).unwrap()).unwrap();
+        let met =
+            meeting::sync_copies(&device, &next_entries(&signer, &others, 1).unwrap()).unwrap();
         assert_eq!(met.unequal, 0);
         assert!(met.bytes > 0);
     }
 
     #[test]
-    fn every_author_is_chosen_once() {
+    fn choose_returns_each_author_once() {
         let mut chosen = choose(500);
         chosen.sort_unstable();
         assert_eq!(chosen, (0..500).collect::<Vec<_>>());

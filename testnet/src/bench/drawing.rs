@@ -88,10 +88,10 @@ impl Panel {
              fill=\"none\" stroke=\"#999\"/>"
         )?;
         let all = || self.lines.iter().flat_map(|(_, points)| points);
-        let across = Axis::over(self.scales[0], all().map(|one| one.0));
-        let up = Axis::over(self.scales[1], all().map(|one| one.1));
-        for value in across.marks() {
-            let at = x + across.place(value, INNER_WIDTH);
+        let across = Axis::spanning(self.scales[0], all().map(|one| one.0));
+        let up = Axis::spanning(self.scales[1], all().map(|one| one.1));
+        for value in across.ticks() {
+            let at = x + across.offset(value, INNER_WIDTH);
             writeln!(
                 out,
                 "<text x=\"{at}\" y=\"{}\" text-anchor=\"middle\">{}</text>",
@@ -99,8 +99,8 @@ impl Panel {
                 label(value)
             )?;
         }
-        for value in up.marks() {
-            let at = y + INNER_HEIGHT - up.place(value, INNER_HEIGHT);
+        for value in up.ticks() {
+            let at = y + INNER_HEIGHT - up.offset(value, INNER_HEIGHT);
             writeln!(
                 out,
                 "<line x1=\"{x}\" x2=\"{}\" y1=\"{at}\" y2=\"{at}\" stroke=\"#ddd\"/>\
@@ -117,8 +117,8 @@ impl Panel {
                 "<polyline fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" points=\""
             )?;
             for (across_value, up_value) in points {
-                let at = x + across.place(*across_value, INNER_WIDTH);
-                write!(out, "{at},{} ", y + INNER_HEIGHT - up.place(*up_value, INNER_HEIGHT))?;
+                let at = x + across.offset(*across_value, INNER_WIDTH);
+                write!(out, "{at},{} ", y + INNER_HEIGHT - up.offset(*up_value, INNER_HEIGHT))?;
             }
             writeln!(out, "\"/>")?;
         }
@@ -134,7 +134,7 @@ enum Axis {
 }
 
 impl Axis {
-    fn over(scale: Scale, values: impl Iterator<Item = u64> + Clone) -> Self {
+    fn spanning(scale: Scale, values: impl Iterator<Item = u64> + Clone) -> Self {
         let most = values.clone().max().unwrap_or(10).max(1);
         match scale {
             Scale::Logarithmic => {
@@ -154,7 +154,7 @@ impl Axis {
         }
     }
 
-    fn marks(&self) -> Vec<u64> {
+    fn ticks(&self) -> Vec<u64> {
         match self {
             Self::Powers { first, last } => (*first..=*last).map(|it| 10u64.pow(it)).collect(),
             Self::Steps { step } => (0..=STEPS).map(|it| it * step).collect(),
@@ -162,7 +162,7 @@ impl Axis {
     }
 
     /// Returns the offset of `value`, in pixels, on an axis that is `pixels` long.
-    fn place(&self, value: u64, pixels: u64) -> u64 {
+    fn offset(&self, value: u64, pixels: u64) -> u64 {
         match self {
             Self::Powers { first, last } => {
                 let (from, to) = (log2(10u64.pow(*first)), log2(10u64.pow(*last)));
@@ -184,22 +184,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_axis_goes_from_power_to_power() {
-        let axis = Axis::over(Scale::Logarithmic, [20, 900].into_iter());
+    fn logarithmic_axis_spans_powers_of_ten() {
+        let axis = Axis::spanning(Scale::Logarithmic, [20, 900].into_iter());
         assert_eq!(axis, Axis::Powers { first: 1, last: 3 });
-        assert_eq!([10, 100, 1_000].map(|value| axis.place(value, 200)), [0, 100, 200]);
-        let axis = Axis::over(Scale::Logarithmic, [100].into_iter());
+        assert_eq!([10, 100, 1_000].map(|value| axis.offset(value, 200)), [0, 100, 200]);
+        let axis = Axis::spanning(Scale::Logarithmic, [100].into_iter());
         assert_eq!(axis, Axis::Powers { first: 2, last: 3 });
         assert_eq!([label(0), label(100_000), label(1_500)], ["0", "100k", "1500"]);
     }
 
     #[test]
-    fn a_linear_axis_has_steps_that_people_read() {
-        let marks = |most| Axis::over(Scale::Linear, [most].into_iter()).marks();
+    fn linear_axis_has_round_ticks() {
+        let marks = |most| Axis::spanning(Scale::Linear, [most].into_iter()).ticks();
         assert_eq!(marks(8), [0, 2, 4, 6, 8]);
         assert_eq!(marks(100), [0, 25, 50, 75, 100]);
         assert_eq!(marks(70_000), [0, 20_000, 40_000, 60_000, 80_000]);
         assert_eq!(marks(0), [0, 1, 2, 3, 4]);
-        assert_eq!(Axis::over(Scale::Linear, [100].into_iter()).place(50, 200), 100);
+        assert_eq!(Axis::spanning(Scale::Linear, [100].into_iter()).offset(50, 200), 100);
     }
 }

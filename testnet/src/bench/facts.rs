@@ -109,7 +109,7 @@ impl Row {
 
 /// Results of a series of contacts that are each too short for a full sync.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Walk {
+pub(crate) struct ContactSeries {
     /// Name of the benchmark case.
     pub name: &'static str,
     /// Number of differing authors, or 0 if the case does not set it.
@@ -137,7 +137,7 @@ pub(crate) struct Walk {
     pub converged: bool,
 }
 
-impl Walk {
+impl ContactSeries {
     pub(super) fn new(name: &'static str, contact_bytes: u64) -> Self {
         Self {
             name,
@@ -158,21 +158,21 @@ impl Walk {
 
 /// Accumulated results of the sync benchmark.
 #[derive(Debug)]
-pub(super) struct Facts {
+pub(super) struct Results {
     seeds: u64,
     authors: u64,
     quick: bool,
     /// Rows of the "Sessions" table, in order.
     pub rows: Vec<Row>,
     /// Rows of the "Short contacts" table, in order.
-    pub walks: Vec<Walk>,
+    pub walks: Vec<ContactSeries>,
     /// Results of the large-store case, if it ran.
     pub disk: Option<Disk>,
     /// The targets checked so far, with their outcomes.
     pub expectations: Expectations,
 }
 
-impl Facts {
+impl Results {
     pub(super) fn new(options: &Options) -> Self {
         Self {
             seeds: options.seeds,
@@ -186,7 +186,7 @@ impl Facts {
     }
 
     /// Checks the targets that apply to every row: convergence and session memory.
-    pub(super) fn expect_equal(&mut self, row: &Row) {
+    pub(super) fn check_row(&mut self, row: &Row) {
         let name = format!("{}: differences that did not end equal", row.name());
         self.expectations.at_most(name, row.unequal, 0);
         let name = format!("{}: peak memory of a session, bytes", row.name());
@@ -194,8 +194,8 @@ impl Facts {
     }
 
     /// Checks the traffic and round-trip targets for a row of the `sets` case.
-    pub(super) fn expect_of_set(&mut self, row: &Row) {
-        self.expect_equal(row);
+    pub(super) fn check_set_row(&mut self, row: &Row) {
+        self.check_row(row);
         let name = row.name();
         let figures = &row.figures;
         match (row.mix, row.difference) {
@@ -223,7 +223,7 @@ impl Facts {
     }
 
     /// Checks the targets for a series of short contacts.
-    pub(super) fn expect_of_walk(&mut self, walk: &Walk) {
+    pub(super) fn check_series(&mut self, walk: &ContactSeries) {
         let name = walk.name;
         let lost = format!("{name}: ends that do not hold everything");
         self.expectations.at_most(lost, u64::from(!walk.converged), 0);
@@ -269,18 +269,18 @@ mod tests {
     use super::*;
     use crate::bench::measure::Sample;
 
-    fn facts() -> Facts {
+    fn empty_results() -> Results {
         let cases = Vec::new();
-        Facts::new(&Options { seeds: 1, authors: 100, quick: true, cases })
+        Results::new(&Options { seeds: 1, authors: 100, quick: true, cases })
     }
 
-    fn failing(facts: &Facts) -> Vec<&str> {
+    fn failing(facts: &Results) -> Vec<&str> {
         let failed = facts.expectations.all().iter().filter(|one| !one.held);
         failed.filter_map(|one| one.name.rsplit(": ").next()).collect()
     }
 
     #[test]
-    fn what_does_not_hold_is_found() {
+    fn missed_row_targets_are_reported() {
         let sample = |metadata: u64, half_trips| Sample {
             sent: [1_000, 1_000 + metadata],
             items: [1_000, 1_000],
@@ -312,34 +312,37 @@ mod tests {
             (row(Mix::Three, 1, sample(1_324, 2), 0), &[]),
             (row(Mix::Three, 1, sample(1_325, 2), 0), &["bytes above 1.15 times what was missing"]),
         ] {
-            let mut facts = facts();
-            facts.expect_of_set(&row);
+            let mut facts = empty_results();
+            facts.check_set_row(&row);
             assert_eq!(failing(&facts), expected, "{row:?}");
             assert_eq!(facts.expectations.held(), expected.is_empty());
         }
     }
 
     #[test]
-    fn a_walk_that_loses_or_wastes_is_found() {
-        let good = Walk {
+    fn lossy_or_wasteful_series_is_reported() {
+        let good = ContactSeries {
             entries: 10,
             contacts: 2,
             total_bytes: 11_000 + 2 * 2_048,
             payload_bytes: 10_000,
             converged: true,
-            ..Walk::new("villages", 1)
+            ..ContactSeries::new("villages", 1)
         };
-        let worse: [(Walk, &str); 3] = [
-            (Walk { converged: false, ..good.clone() }, "ends that do not hold everything"),
-            (Walk { fruitless: 2, ..good.clone() }, "contacts without gain"),
-            (Walk { total_bytes: good.total_bytes + 1, ..good.clone() }, "bytes in all"),
+        let worse: [(ContactSeries, &str); 3] = [
+            (
+                ContactSeries { converged: false, ..good.clone() },
+                "ends that do not hold everything",
+            ),
+            (ContactSeries { fruitless: 2, ..good.clone() }, "contacts without gain"),
+            (ContactSeries { total_bytes: good.total_bytes + 1, ..good.clone() }, "bytes in all"),
         ];
-        let mut all = facts();
-        all.expect_of_walk(&good);
+        let mut all = empty_results();
+        all.check_series(&good);
         assert!(all.expectations.held());
         for (walk, expected) in worse {
-            let mut facts = facts();
-            facts.expect_of_walk(&walk);
+            let mut facts = empty_results();
+            facts.check_series(&walk);
             assert_eq!(failing(&facts), [expected]);
         }
     }

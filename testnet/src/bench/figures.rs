@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn thousandths_are_decimals() {
+    fn decimal_formats_thousandths() {
         assert_eq!(decimal(1_234).to_string(), "1.234");
         assert_eq!(decimal(42).to_string(), "0.042");
     }

@@ -17,7 +17,7 @@ const BILLS: (usize, usize) = (40, 25);
 
 /// JavaScript that opens a stored group and times merging a sync response until the group can be
 /// saved and shown. Returns the median of seven runs.
-const MERGE: &str = "return (async () => {
+const MERGE_SCRIPT: &str = "return (async () => {
     const { call } = await import('/page/call.js');
     const { exports } = (await WebAssembly.instantiateStreaming(fetch('/page/groups/groups.wasm'))).instance;
     const [stored, answer] = CASE.map((text) => Uint8Array.from(atob(text), (it) => it.charCodeAt(0)));
@@ -44,15 +44,15 @@ pub struct Large {
     answer: Vec<u8>,
 }
 
-struct People {
+struct Members {
     groups: Vec<Group>,
-    drawn: u64,
+    entropy_counter: u64,
 }
 
-impl People {
+impl Members {
     fn entropy(&mut self) -> [u8; 32] {
-        self.drawn += 1;
-        *blake3::hash(&self.drawn.to_le_bytes()).as_bytes()
+        self.entropy_counter += 1;
+        *blake3::hash(&self.entropy_counter.to_le_bytes()).as_bytes()
     }
 
     fn answer(&mut self, from: usize) -> Answer {
@@ -60,7 +60,7 @@ impl People {
         Answer { parcel: self.groups[from].ask(Some(&entropy)).parcel, wants: false }
     }
 
-    fn tell(&mut self, from: usize, to: usize) {
+    fn send_edits(&mut self, from: usize, to: usize) {
         let answer = self.answer(from);
         self.groups[to].hear(&answer);
     }
@@ -71,7 +71,7 @@ impl People {
     }
 
     /// Adds a dinner bill with four dishes, and assigns the dishes to members.
-    fn dine(&mut self, who: usize, number: usize) -> Result<()> {
+    fn add_dinner(&mut self, who: usize, number: usize) -> Result<()> {
         let title = format!("Dinner number {number} at Ravi's");
         self.edit(who, Edit::Add { title, minor: 124_000, at: 1_800_000_000 })?;
         let view = self.groups[who].view();
@@ -96,7 +96,7 @@ impl Large {
     /// # Errors
     /// Fails if the group rejects an edit.
     pub fn new() -> Result<Self> {
-        let mut people = People { groups: Vec::new(), drawn: 0 };
+        let mut people = Members { groups: Vec::new(), entropy_counter: 0 };
         for who in 0..MEMBERS {
             let entropy = people.entropy();
             let device = format!("1-{}", blake3::hash(&entropy).to_hex());
@@ -105,19 +105,19 @@ impl Large {
                 Some(invitation) => Group::join(invitation, me, &entropy)?,
                 None => Group::begin("The whole street", me, &entropy)?,
             });
-            people.tell(who.saturating_sub(1), who);
+            people.send_edits(who.saturating_sub(1), who);
         }
-        people.tell(MEMBERS - 1, 0);
+        people.send_edits(MEMBERS - 1, 0);
         let mut away = Group::open(&people.groups[0].save())?;
         away.edit(Edit::Add { title: "Taxi".to_owned(), minor: 400, at: 0 }, &people.entropy())?;
         let mut last = 0;
         for number in 0..BILLS.0 {
             let who = 1 + number % (MEMBERS - 1);
-            people.tell(last, who);
-            people.dine(who, number)?;
+            people.send_edits(last, who);
+            people.add_dinner(who, number)?;
             last = who;
         }
-        people.tell(last, 0);
+        people.send_edits(last, 0);
         let near = people.groups[0].save();
         people.edit(0, Edit::Name("Our street".to_owned()))?;
         people.edit(last, Edit::Name("The street".to_owned()))?;
@@ -137,8 +137,8 @@ impl Large {
     pub fn merge(&self, page: &Window<'_>) -> Result<Vec<(&'static str, u64)>> {
         let one = |(name, stored): &(&'static str, Vec<u8>)| {
             let case = json!([BASE64.encode(stored), BASE64.encode(&self.answer)]).to_string();
-            let ms =
-                page.run(&MERGE.replace("BILLS", &BILLS.0.to_string()).replace("CASE", &case))?;
+            let ms = page
+                .run(&MERGE_SCRIPT.replace("BILLS", &BILLS.0.to_string()).replace("CASE", &case))?;
             Ok((*name, ms.as_u64().context("a number")?))
         };
         self.behind.iter().map(one).collect()

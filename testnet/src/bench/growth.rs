@@ -3,7 +3,7 @@
 use super::Options;
 use super::contact::Opening;
 use super::difference::{Mix, Placement};
-use super::facts::Facts;
+use super::facts::Results;
 use super::sets::{SEEDS_PER_WORLD, Spec, measure};
 use super::world::{Shape, World};
 use crate::town::progress::Progress;
@@ -21,7 +21,7 @@ pub const DIFFERENCE: usize = 10;
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
-pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
+pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -> Result<()> {
     let spec = |case, difference| Spec {
         case,
         difference,
@@ -38,13 +38,13 @@ pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> 
         // cloning it. It is used for a single pair.
         let start = if authors > options.authors { Some(world.take_base()?) } else { None };
         let row = measure(&world, start, &spec("set grows", DIFFERENCE), progress)?;
-        facts.expect_equal(&row);
+        facts.check_row(&row);
         facts.rows.push(row);
         if authors == options.authors {
             for difference in differences(authors) {
                 let spec = spec("difference grows", difference);
                 let row = measure(&world, None, &spec, progress)?;
-                facts.expect_equal(&row);
+                facts.check_row(&row);
                 differing.push(row);
             }
         }

@@ -2,7 +2,7 @@
 //! journal mirror. The four cases alternate, so that drift in machine speed affects them equally.
 //! Finally, times restoring the mirrored bank after the loss of its journal.
 
-use super::counter::{Login, Part, hundredths, init, pay, start, welcome};
+use super::counter::{Login, PhaseStats, add_customers, hundredths, init, pay, start};
 use super::crowd::with_followers;
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
@@ -55,11 +55,11 @@ impl Bank {
         let home = dir.path().join("bank");
         init(binary, dir.path(), &home, settings)?;
         let (gateway, address) = start(binary, dir.path(), &home)?;
-        welcome(gateway.client(), address, &mut logins, customers.into())?;
+        add_customers(gateway.client(), address, &mut logins, customers.into())?;
         Ok(Self { gateway, address, logins, dir })
     }
 
-    fn pay(&self, seconds: u64, key_prefix: &str) -> Result<Part> {
+    fn pay(&self, seconds: u64, key_prefix: &str) -> Result<PhaseStats> {
         pay(&self.gateway, self.address, &self.logins, Duration::from_secs(seconds), key_prefix)
     }
 

@@ -11,7 +11,7 @@ use rustix::time::{ClockId, clock_gettime};
 /// Size of each message's length prefix, in bytes.
 pub const LENGTH_BYTES: u64 = 2;
 /// Number of signatures verified to calibrate the machine's speed.
-const VERIFIED: usize = 4_000;
+const CALIBRATION_SIGNATURES: usize = 4_000;
 
 /// Returns the CPU time used by this thread, in nanoseconds.
 pub fn thread_ns() -> u64 {
@@ -33,7 +33,7 @@ fn clock_ns(clock: ClockId) -> u64 {
 /// machine's current speed.
 pub fn verifications_per_s() -> u64 {
     let key = SecretKey::from_seed(&[1; 32]);
-    let signed: Vec<(Hash, Signature)> = (0..VERIFIED as u32)
+    let signed: Vec<(Hash, Signature)> = (0..CALIBRATION_SIGNATURES as u32)
         .map(|at| Hash(*blake3::hash(&at.to_le_bytes()).as_bytes()))
         .map(|id| (id, key.sign(&id)))
         .collect();
@@ -60,7 +60,7 @@ impl Meter {
         &mut self,
         side: usize,
         work: impl FnOnce() -> T,
-        leaves: impl FnOnce(&T) -> usize,
+        output_bytes: impl FnOnce(&T) -> usize,
     ) -> T {
         PeakAlloc.reset_peak_usage();
         let before = PeakAlloc.current_usage();
@@ -69,7 +69,7 @@ impl Meter {
         self.cpu_ns[side] += thread_ns().saturating_sub(from);
         let above = PeakAlloc.peak_usage().saturating_sub(before) as u64;
         self.peak_bytes[side] = self.peak_bytes[side].max(self.held[side] + above);
-        let after = PeakAlloc.current_usage().saturating_sub(leaves(&result));
+        let after = PeakAlloc.current_usage().saturating_sub(output_bytes(&result));
         let held = self.held[side] + after.saturating_sub(before) as u64;
         self.held[side] = held.saturating_sub(before.saturating_sub(after) as u64);
         result
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_values_that_occurred() {
+    fn percentiles_use_nearest_rank() {
         assert_eq!(Spread::of(1..=100), Spread { p50: 50, p95: 95, p99: 99, max: 100 });
         assert_eq!(Spread::of([7].into_iter()), Spread { p50: 7, p95: 7, p99: 7, max: 7 });
         assert_eq!(Spread::of([9, 1, 5].into_iter()), Spread { p50: 5, p95: 9, p99: 9, max: 9 });
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn the_meter_counts_the_side_that_works() {
+    fn meter_charges_only_running_side() {
         let mut meter = Meter::default();
         let work = || std::hint::black_box((0..2_000_000u64).fold(1, |a, b| a ^ b.wrapping_mul(a)));
         meter.run(1, work, |_| 0);

@@ -105,7 +105,7 @@ pub struct MeshArgs {
 /// Traffic results for one bank size. Byte counts are TCP payload in both directions; a figure that
 /// names no device is the worse of the two.
 #[derive(Debug, Serialize)]
-struct Size {
+struct TrafficStats {
     customers: u32,
     active_customers: u32,
     first_sync_bytes: u64,
@@ -130,16 +130,16 @@ struct Size {
 pub fn run(args: &MeshArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let cases = if args.only.is_empty() { &[Case::Traffic, Case::Load] } else { &args.only[..] };
-    let (runs, lasts) = (|case| cases.contains(&case), Duration::from_secs(args.seconds));
+    let (runs, duration) = (|case| cases.contains(&case), Duration::from_secs(args.seconds));
     let (mut facts, mut expectations) = (json!({}), Expectations::default());
     if runs(Case::Traffic) {
         facts = traffic(args, &progress, &mut expectations)?;
     }
     if runs(Case::Load) {
-        facts["load"] = load::run(args.phones, lasts, &progress, &mut expectations)?;
+        facts["load"] = load::run(args.phones, duration, &progress, &mut expectations)?;
     }
     if runs(Case::Scale) {
-        facts["scale"] = scale::run(args.large, lasts, &progress, &mut expectations)?;
+        facts["scale"] = scale::run(args.large, duration, &progress, &mut expectations)?;
     }
     if runs(Case::Village) {
         facts["villages"] = village::run(&progress, &mut expectations)?;
@@ -152,7 +152,7 @@ pub fn run(args: &MeshArgs) -> Result<Report> {
 
 /// Measures all bank sizes in parallel, because most of the time is spent waiting.
 fn traffic(args: &MeshArgs, progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
-    let sizes: Vec<Size> = thread::scope(|scope| {
+    let sizes: Vec<TrafficStats> = thread::scope(|scope| {
         let start = |&customers| scope.spawn(move || measure(customers, args, progress));
         let runs: Vec<_> = args.customers.iter().map(start).collect();
         let runs = runs.into_iter().map(thread::ScopedJoinHandle::join);
@@ -173,7 +173,7 @@ fn traffic(args: &MeshArgs, progress: &Progress, expectations: &mut Expectations
     Ok(json!({ "days": args.days, "sizes": sizes }))
 }
 
-fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
+fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<TrafficStats> {
     progress.say(&format!("{count} customers: seeding"));
     let bank = Bank::start(count)?;
     let mut customers = Customers::new(&bank, count, args.active)?;
@@ -181,7 +181,7 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
     let app = Phone::join(&bank)?;
     let mut wallet = Wallet::join(&bank, &wallet_meter, "Web wallet")?;
     let first_sync_bytes = app_meter.bytes().max(wallet_meter.bytes());
-    trade(&app, &mut wallet, HISTORY_PAYMENTS)?;
+    exchange_payments(&app, &mut wallet, HISTORY_PAYMENTS)?;
     wallet.disconnect()?;
     let before = [app_meter.bytes(), wallet_meter.bytes()];
     let mut totals = vec![before[0] + before[1]];
@@ -189,13 +189,13 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
         if slot % SLOTS_PER_DAY == 0 {
             progress.say(&format!("{count} customers: day {}", 1 + slot / SLOTS_PER_DAY));
         }
-        customers.act(&bank, slot)?;
+        customers.run_slot(&bank, slot)?;
         bank.advance(86_400 / SLOTS_PER_DAY)?;
         // The wallet stays open for as long as the app's connection lasts.
         wallet.connect()?;
         app.sync(|| wallet.serve())?;
         if slot % SLOTS_PER_PAYMENT == SLOTS_PER_PAYMENT / 2 {
-            trade(&app, &mut wallet, 1)?;
+            exchange_payments(&app, &mut wallet, 1)?;
         }
         wallet.disconnect()?;
         if (slot + 1) % SLOTS_PER_DAY == 0 {
@@ -206,8 +206,8 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
     let month = [month(app_meter, before[0]), month(&wallet_meter, before[1])];
     progress.say(&format!("{count} customers: {CONNECTED_WALLETS} connected wallets"));
     let ([gateway_bytes_per_payment, gateway_bytes_per_payment_and_renewal], known_to_new) =
-        connected_crowd(&bank)?;
-    Ok(Size {
+        measure_fan_out(&bank)?;
+    Ok(TrafficStats {
         customers: count,
         active_customers: customers.active(),
         first_sync_bytes,
@@ -224,29 +224,29 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
 
 /// Makes each device pay the other one grant's value, split into `count` payments, and waits for
 /// settlement.
-fn trade(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()> {
+fn exchange_payments(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()> {
     for batch in batches(count) {
         let mut payments = Vec::new();
         for _ in 0..batch {
             payments.push(app.pay(&wallet.request(PAYMENT_MINOR / count)?)?);
             payments.push(wallet.pay(&app.request(PAYMENT_MINOR / count)?)?);
         }
-        until("the payments settle", || {
+        wait_until("the payments settle", || {
             wallet.serve()?;
             Ok(payments.iter().all(|it| app.is_settled(it) && wallet.is_settled(it)))
         })?;
     }
     // The bank stops renewing in advance once a device has many unexpired grants, so wait for only
     // one grant.
-    until("a limit is renewed", || {
+    wait_until("a limit is renewed", || {
         wallet.serve().and_then(|()| Ok(wallet.left_minor()? >= PAYMENT_MINOR))
     })?;
-    app.rest(|| wallet.serve())
+    app.await_disconnect(|| wallet.serve())
 }
 
 /// Connects new wallets, some of which pay. Returns the gateway's output per payment without and
 /// with a renewal, and the fewest freezes that a wallet knew after its first session.
-fn connected_crowd(bank: &Bank) -> Result<([u64; 2], u64)> {
+fn measure_fan_out(bank: &Bank) -> Result<([u64; 2], u64)> {
     let (meter, mut wallets, mut known) = (Meter::start(bank.public)?, Vec::new(), u64::MAX);
     for number in 0..CONNECTED_WALLETS {
         let wallet = Wallet::join(bank, &meter, &format!("Shop {number}"))?;
@@ -277,7 +277,7 @@ fn pay_shops(wallets: &mut [Wallet], group: usize, count: u64, minor: u64) -> Re
             payments.push(([payer, payee], wallets[payer].pay(&request)?));
         }
     }
-    until("the payments settle", || {
+    wait_until("the payments settle", || {
         wallets.iter_mut().try_for_each(Wallet::serve)?;
         let mut is_known = |(parties, payment): &([usize; 2], String)| {
             parties.iter().all(|party| wallets[*party].is_settled(payment))
@@ -288,7 +288,7 @@ fn pay_shops(wallets: &mut [Wallet], group: usize, count: u64, minor: u64) -> Re
 
 fn await_renewals(wallets: &mut [Wallet]) -> Result<()> {
     (0..PAYING_WALLETS).try_for_each(|payer| {
-        until("a limit is renewed", || {
+        wait_until("a limit is renewed", || {
             wallets.iter_mut().try_for_each(Wallet::serve)?;
             wallets[payer].has_both_grants()
         })
@@ -301,7 +301,7 @@ fn batches(count: u64) -> impl Iterator<Item = u64> {
     (0..count.div_ceil(BATCH_SIZE)).map(move |done| (count - done * BATCH_SIZE).min(BATCH_SIZE))
 }
 
-fn until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+fn wait_until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
     let begun = Instant::now();
     while !holds()? {
         check_interrupted()?;

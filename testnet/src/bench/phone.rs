@@ -19,9 +19,9 @@ use std::time::Instant;
 /// Number of samples per latency. The median is reported.
 const ROUNDS: usize = 5;
 /// CPU throttling factor that models a cheap phone.
-const SLOWER: u32 = 6;
+const CPU_SLOWDOWN: u32 = 6;
 /// Upper limit for each measurement.
-const GOALS: [(&str, u64); 10] = [
+const TARGETS: [(&str, u64); 10] = [
     ("core_kb", 300),
     ("first_load_kb", 450),
     ("start_ms", 500),
@@ -34,9 +34,9 @@ const GOALS: [(&str, u64); 10] = [
     ("merge_away_ms_slow", 50),
 ];
 /// Assumed camera frame rate, in frames per second.
-const PICTURES_PER_S: u64 = 30;
+const FRAMES_PER_S: u64 = 30;
 /// Number of camera frames needed for each QR code.
-const PICTURES_PER_CODE: u64 = 5;
+const FRAMES_PER_CODE: u64 = 5;
 
 /// Options of the web wallet benchmark.
 #[derive(Clone, Copy, Debug, Args)]
@@ -68,7 +68,7 @@ pub fn run() -> Result<Report> {
     // the process ID.
     let [.., third, fourth] = std::process::id().to_be_bytes();
     let near = VillageBox::start(&counter, &format!("127.77.{third}.{fourth}"), &[])?;
-    for (ending, rate) in [("", 1), ("_slow", SLOWER)] {
+    for (ending, rate) in [("", 1), ("_slow", CPU_SLOWDOWN)] {
         for window in [&ravi, &asha] {
             window.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
         }
@@ -78,30 +78,30 @@ pub fn run() -> Result<Report> {
             figures.insert(format!("{name}{ending}"), all[ROUNDS / 2]);
             Ok(())
         };
-        measure("start_ms", &|| start(&asha))?;
-        measure("paid_ms", &|| paid(&asha, &ravi, "settled"))?;
+        measure("start_ms", &|| startup_ms(&asha))?;
+        measure("paid_ms", &|| payment_ms(&asha, &ravi, "settled"))?;
         // Suspend the gateway, or it might settle the payment before the QR code is shown.
         counter.gateway.suspend()?;
-        let shown = measure("accepted_ms", &|| accepted(&asha, &ravi));
+        let shown = measure("accepted_ms", &|| qr_acceptance_ms(&asha, &ravi));
         counter.gateway.resume()?;
         shown?;
-        paid(&asha, &ravi, "settled")?;
-        [&ravi, &asha].into_iter().try_for_each(|phone| call(phone, &[&near.name]))?;
+        payment_ms(&asha, &ravi, "settled")?;
+        [&ravi, &asha].into_iter().try_for_each(|phone| connect_boxes(phone, &[&near.name]))?;
         counter.gateway.suspend()?;
-        let heard = measure("box_ms", &|| paid(&asha, &ravi, "received"));
+        let heard = measure("box_ms", &|| payment_ms(&asha, &ravi, "received"));
         counter.gateway.resume()?;
         heard?;
-        [&ravi, &asha].into_iter().try_for_each(|phone| call(phone, &[]))?;
+        [&ravi, &asha].into_iter().try_for_each(|phone| connect_boxes(phone, &[]))?;
     }
     // Measure merging last, because the browser keeps compiling the module in the background
     // afterwards.
-    for (ending, rate) in [("", 1), ("_slow", SLOWER)] {
+    for (ending, rate) in [("", 1), ("_slow", CPU_SLOWDOWN)] {
         ravi.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
         let merged = large.merge(&ravi)?.into_iter();
         figures.extend(merged.map(|(case, ms)| (format!("merge_{case}_ms{ending}"), ms)));
     }
     let mut expectations = Expectations::default();
-    for (name, goal) in GOALS {
+    for (name, goal) in TARGETS {
         expectations.at_most(name, figures[name], goal);
     }
     let (facts, elapsed_ms) = (json!(figures), progress.elapsed_ms());
@@ -155,7 +155,7 @@ fn number(said: &Value) -> Result<u64> {
 
 /// Reloads the wallet from its cache. Returns the time until the first screen appears, in
 /// milliseconds.
-fn start(window: &Window<'_>) -> Result<u64> {
+fn startup_ms(window: &Window<'_>) -> Result<u64> {
     window.run("window.old = true; location.reload()")?;
     let script = "return new Promise((done) => {
         const look = () => !window.old && document.querySelector('.purse') ? done(window.began ??= performance.now()) : setTimeout(look, 1);
@@ -181,7 +181,7 @@ fn request(payee: &Window<'_>) -> Result<String> {
 
 /// Configures a phone to use the given village hubs (boxes), and waits until it has connected to
 /// them.
-fn call(phone: &Window<'_>, boxes: &[&str]) -> Result<()> {
+fn connect_boxes(phone: &Window<'_>, boxes: &[&str]) -> Result<()> {
     let (count, boxes) = (boxes.len(), json!(boxes));
     let script = format!(
         "return import('/page/device.js').then(async ({{ ask, phone }}) => {{
@@ -194,7 +194,7 @@ fn call(phone: &Window<'_>, boxes: &[&str]) -> Result<()> {
 
 /// Returns the milliseconds from tapping Pay until the payer sees the payment reach `state`:
 /// `settled` by the bank, or `received` once the payee's receipt has arrived.
-fn paid(payer: &Window<'_>, payee: &Window<'_>, state: &str) -> Result<u64> {
+fn payment_ms(payer: &Window<'_>, payee: &Window<'_>, state: &str) -> Result<u64> {
     let uri = json!(request(payee)?);
     number(&payer.run(&format!(
         "return import('/page/device.js').then(async ({{ ask }}) => {{
@@ -209,7 +209,7 @@ fn paid(payer: &Window<'_>, payee: &Window<'_>, state: &str) -> Result<u64> {
 /// Returns the milliseconds from tapping Pay until the payee accepts the payment by QR code.
 /// Includes both wallets' processing, encoding and decoding each code, and the camera frames
 /// needed.
-fn accepted(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
+fn qr_acceptance_ms(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
     let uri = json!(request(payee)?);
     let shown = payer.run(&format!(
         "return Promise.all([import('/page/device.js'), import('/page/vendor/qr.js')]).then(async ([{{ ask }}, qr]) => {{
@@ -241,7 +241,5 @@ fn accepted(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
         }})"
     ))?;
     let read = heard["read"].as_u64().context("codes were read")?;
-    Ok(number(&shown["ms"])?
-        + number(&heard["ms"])?
-        + read * PICTURES_PER_CODE * 1000 / PICTURES_PER_S)
+    Ok(number(&shown["ms"])? + number(&heard["ms"])? + read * FRAMES_PER_CODE * 1000 / FRAMES_PER_S)
 }

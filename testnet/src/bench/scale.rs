@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 /// Maximum cost at the large bank, in percent of the cost at the small one.
-const GROWTH_PERCENT: u64 = 150;
+const GROWTH_PERCENT_MAX: u64 = 150;
 /// Extra memory allowed for backing up the large bank, in kilobytes, to cover caches filling up.
 const BACKUP_SLACK_KB: u64 = 32 << 10;
 /// Requests of each kind per customer. Stays below the rate limit for payee look-ups.
@@ -93,7 +93,7 @@ pub fn run(args: &ScaleArgs) -> Result<Report> {
         facts[format!("{name}_{unit}_small")] = json!(small);
         facts[format!("{name}_{unit}_large")] = json!(large);
         facts[format!("{name}_ratio")] = hundredths(percent);
-        expectations.at_most(format!("{name}_percent"), percent, GROWTH_PERCENT);
+        expectations.at_most(format!("{name}_percent"), percent, GROWTH_PERCENT_MAX);
     }
     expectations.at_most("backup_added_kb", backup[1], backup[0] + BACKUP_SLACK_KB);
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
@@ -119,7 +119,7 @@ impl Bank {
         let ((gateway, people), mut logins) =
             (counter::start(&Binaries::find()?.gateway, dir.path(), &home)?, Vec::new());
         let staff = gateway.client().patient();
-        counter::welcome(
+        counter::add_customers(
             &staff,
             people,
             &mut logins,

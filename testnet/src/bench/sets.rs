@@ -5,7 +5,7 @@ use super::Options;
 use super::bound::minimum_bytes;
 use super::contact::{Opening, meet};
 use super::difference::{Mix, Pair, Placement};
-use super::facts::{Facts, Row};
+use super::facts::{Results, Row};
 use super::figures::Figures;
 use super::measure::Sample;
 use super::world::{Node, Shape, World};
@@ -38,12 +38,12 @@ pub(super) struct Spec {
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
-pub(super) fn run(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
+pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -> Result<()> {
     progress.say(&format!("signing for {} authors", options.authors));
     let world = World::new(1, options.authors, SHAPE)?;
     for spec in specs(options) {
         let row = measure(&world, None, &spec, progress)?;
-        facts.expect_of_set(&row);
+        facts.check_set_row(&row);
         facts.rows.push(row);
     }
     Ok(())
@@ -98,9 +98,9 @@ pub(super) fn measure(
             Some(base) => Pair::of(world, base),
             None => Pair::new(world),
         });
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
-        let difference = pair.differ(spec.mix, spec.placement, spec.difference, &mut dice)?;
-        let (sample, equal) = meet_until_equal(pair, spec.opening, seed)?;
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let difference = pair.differ(spec.mix, spec.placement, spec.difference, &mut rng)?;
+        let (sample, equal) = sync_until_equal(pair, spec.opening, seed)?;
         let [up, down] = difference.bytes();
         unequal += u64::from(!equal || sample.missing() != up + down);
         samples.push(sample);
@@ -122,7 +122,7 @@ pub(super) fn measure(
 
 /// Syncs a pair until its digests match, which should take one contact. Returns the total cost and
 /// whether the nodes converged.
-fn meet_until_equal(pair: &mut Pair<'_>, opening: Opening, seed: u64) -> Result<(Sample, bool)> {
+fn sync_until_equal(pair: &mut Pair<'_>, opening: Opening, seed: u64) -> Result<(Sample, bool)> {
     let mut sum: Option<Sample> = None;
     for contact in 0..CONTACTS_MAX {
         let handshake = super::walk::handshake(seed, contact);

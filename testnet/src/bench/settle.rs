@@ -25,10 +25,10 @@ use crate::town::report::Report;
 use anyhow::{Context, Result};
 use ceiling::Round;
 use clap::{Args, ValueEnum};
-use engine::{Ended, Engine};
-use facts::Facts;
+use engine::{Engine, StoreAudit};
+use facts::Results;
 use hundi_journal::limits::ITEMS_PER_SUBMISSION_MAX;
-use shared::{AT_ONCE, Gateways, RUNS};
+use shared::{GATEWAY_CONFIGS, Gateways, RUNS};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ const AUTHORS: u32 = 10_000;
 /// Default number of payments to sign in advance.
 const ENTRIES: u32 = 300_000;
 /// Default numbers of payers and payments with `--quick`.
-const QUICK: (u32, u32) = (200, 2_000);
+const QUICK_SIZES: (u32, u32) = (200, 2_000);
 /// Default batch sizes, in payments.
 const BATCHES: [usize; 7] = [1, 8, 64, 512, 1_024, 4_096, 8_192];
 /// Default batch sizes with `--quick`.
@@ -48,28 +48,28 @@ const BATCHES_QUICK: [usize; 3] = [1, 64, 512];
 /// Maximum number of concurrent clients. Matches a gateway's limit on concurrent submissions.
 const CLIENTS: usize = 32;
 /// Target number of payments in flight. Large batches reach it with fewer clients.
-const UNANSWERED: usize = 2_048;
+const IN_FLIGHT_PAYMENTS: usize = 2_048;
 /// Minimum number of clients to fill the pipeline: one batch each being decoded, prepared and
 /// decided, and one queued.
 const CLIENTS_MIN: usize = 4;
 /// Duration of one measurement, unless the payments run out first.
-const ROW: Duration = Duration::from_secs(8);
+const ROW_DURATION: Duration = Duration::from_secs(8);
 /// Duration of one measurement with `--quick`.
-const ROW_QUICK: Duration = Duration::from_secs(2);
+const ROW_DURATION_QUICK: Duration = Duration::from_secs(2);
 /// A time limit long enough never to be reached.
 const UNTIL_DONE: Duration = Duration::from_secs(86_400);
 /// Batch sizes for the latency measurement at half of peak throughput.
-const HALF: [usize; 2] = [1, 64];
+const HALF_LOAD_BATCHES: [usize; 2] = [1, 64];
 /// Number of half-load rounds per batch size: (default, with `--quick`).
-const HALF_ROUNDS: (usize, usize) = (3, 1);
+const HALF_LOAD_ROUNDS: (usize, usize) = (3, 1);
 /// Batch size in the `growth` case: the most that a gateway accepts in one request.
 const GROWTH_BATCH: usize = 1_024;
 /// Final number of payments in the `growth` case: (default, with `--quick`).
-const GROWTH: (usize, usize) = (10_000_000, 2_000);
+const GROWTH_PAYMENTS: (usize, usize) = (10_000_000, 2_000);
 /// Payments per step of the `growth` case: (default, with `--quick`).
-const GROWTH_PART: (usize, usize) = (100_000, 200);
+const GROWTH_STEP: (usize, usize) = (100_000, 200);
 /// Batch size in the `postgres` case: (default, with `--quick`).
-const SHARED_BATCH: (usize, usize) = (1_000, 100);
+const POSTGRES_BATCH: (usize, usize) = (1_000, 100);
 /// Configurations to profile: (batch size, number of batches).
 const PROFILES: [(usize, usize); 2] = [(64, 64), (4_096, 4)];
 /// Configurations to profile with `--quick`.
@@ -147,7 +147,7 @@ impl SettleArgs {
 /// Fails if a case cannot run or is interrupted. Missed targets are listed in the report instead.
 pub fn run(args: &SettleArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let (authors, entries) = if args.quick { QUICK } else { (AUTHORS, ENTRIES) };
+    let (authors, entries) = if args.quick { QUICK_SIZES } else { (AUTHORS, ENTRIES) };
     let (authors, entries) = (args.authors.unwrap_or(authors), args.entries.unwrap_or(entries));
     let dir = directory(args.dir.as_deref())?;
     // Start PostgreSQL first, to fail early if it is not installed.
@@ -161,7 +161,7 @@ pub fn run(args: &SettleArgs) -> Result<Report> {
         world: &world,
         dir: dir.path(),
         rounds: Vec::new(),
-        facts: Facts::new(args.seed, authors, entries),
+        facts: Results::new(args.seed, authors, entries),
     };
     if let Some(server) = server {
         run.postgres(server)?;
@@ -193,7 +193,7 @@ pub(super) fn single_submissions_per_s(authors: usize) -> Result<u64> {
     let dir = directory(None)?;
     let world = World::new(dir.path(), 1, authors, authors * PAYMENTS_EACH)?;
     let (engine, measured) = (warm_engine(&world, dir.path())?, authors..world.items.len());
-    Ok(load::closed(&engine, &world.items, measured, (1, CLIENTS), ROW)?.per_s())
+    Ok(load::closed_loop(&engine, &world.items, measured, (1, CLIENTS), ROW_DURATION)?.per_s())
 }
 
 /// Starts an engine and submits each payer's first payment, which warms its cache of shared
@@ -203,7 +203,7 @@ fn warm_engine(world: &World, dir: &Path) -> Result<Engine> {
     for first in (0..known).step_by(ITEMS_PER_SUBMISSION_MAX) {
         let part = first..known.min(first + ITEMS_PER_SUBMISSION_MAX);
         let how = (part.len(), 1);
-        load::closed(&engine, &world.items, part, how, UNTIL_DONE)?;
+        load::closed_loop(&engine, &world.items, part, how, UNTIL_DONE)?;
     }
     Ok(engine)
 }
@@ -222,12 +222,12 @@ struct Run<'a> {
     world: &'a World,
     dir: &'a Path,
     rounds: Vec<Round>,
-    facts: Facts,
+    facts: Results,
 }
 
 impl Run<'_> {
     fn row_time(&self) -> Duration {
-        if self.args.quick { ROW_QUICK } else { ROW }
+        if self.args.quick { ROW_DURATION_QUICK } else { ROW_DURATION }
     }
 
     /// Samples the hardware limits once. Called between the other measurements.
@@ -241,11 +241,11 @@ impl Run<'_> {
     /// Measures the engine on PostgreSQL, then stops the server. Interleaves the gateway counts, so
     /// that drift in machine speed affects all equally.
     fn postgres(&mut self, server: Server) -> Result<()> {
-        let (batch, quick) = SHARED_BATCH;
+        let (batch, quick) = POSTGRES_BATCH;
         let batch = if self.args.quick { quick } else { batch };
         let say = |line: &str| self.progress.say(line);
         let mut gateways = Gateways::new(&server, self.world, self.dir, batch)?;
-        for at in (0..self.args.runs).flat_map(|_| 0..AT_ONCE.len()) {
+        for at in (0..self.args.runs).flat_map(|_| 0..GATEWAY_CONFIGS.len()) {
             gateways.run(at, say)?;
         }
         self.facts.shared = Some(gateways.finish(say)?);
@@ -257,74 +257,76 @@ impl Run<'_> {
         let named: Vec<usize> = self.args.batch.iter().map(|batch| *batch as usize).collect();
         let sizes = if named.is_empty() { usual.to_vec() } else { named };
         for batch in sizes {
-            if batch > self.measured().len() {
+            if batch > self.measured_range().len() {
                 continue;
             }
             self.ceiling()?;
-            let row = self.most(batch)?;
+            let row = self.measure_peak(batch)?;
             self.facts.rows.push(row);
         }
         Ok(())
     }
 
     /// Measures peak throughput at the given batch size.
-    fn most(&mut self, batch: usize) -> Result<Row> {
-        self.closed(batch, (UNANSWERED / batch).clamp(CLIENTS_MIN, CLIENTS))
+    fn measure_peak(&mut self, batch: usize) -> Result<Row> {
+        self.measure_closed_loop(batch, (IN_FLIGHT_PAYMENTS / batch).clamp(CLIENTS_MIN, CLIENTS))
     }
 
     fn latency(&mut self) -> Result<()> {
-        let row = self.closed(1, 1)?;
+        let row = self.measure_closed_loop(1, 1)?;
         self.facts.one_at_a_time = Some(row);
-        for batch in HALF {
-            let rounds = if self.args.quick { HALF_ROUNDS.1 } else { HALF_ROUNDS.0 };
-            let rounds = (0..rounds).map(|_| self.half(batch)).collect::<Result<_, _>>()?;
-            self.facts.half.extend(Offered::middle(rounds));
+        for batch in HALF_LOAD_BATCHES {
+            let rounds = if self.args.quick { HALF_LOAD_ROUNDS.1 } else { HALF_LOAD_ROUNDS.0 };
+            let rounds =
+                (0..rounds).map(|_| self.measure_half_load(batch)).collect::<Result<_, _>>()?;
+            self.facts.half.extend(Offered::median(rounds));
         }
         Ok(())
     }
 
     /// Returns the number of warm-up payments: one per payer.
-    fn known(&self) -> u64 {
+    fn warm_up_count(&self) -> u64 {
         self.world.authors.len() as u64
     }
 
     /// Returns the index range of the payments that follow the warm-up.
-    fn measured(&self) -> Range<usize> {
+    fn measured_range(&self) -> Range<usize> {
         self.world.authors.len()..self.world.items.len()
     }
 
     /// Measures latency at half of peak throughput, on a fresh engine. Measures the peak
     /// immediately beforehand, because the machine's speed drifts.
-    fn half(&mut self, batch: usize) -> Result<Offered> {
-        let most = (batch, self.most(batch)?.per_s());
+    fn measure_half_load(&mut self, batch: usize) -> Result<Offered> {
+        let most = (batch, self.measure_peak(batch)?.per_s());
         let engine = warm_engine(self.world, self.dir)?;
-        let (items, seed) = (&self.world.items[self.measured()], self.args.seed);
-        let offered = load::open(&engine, items, most, seed, self.row_time())?;
-        self.end(engine, self.known() + offered.row.payments)?;
-        self.say(&offered.row);
+        let (items, seed) = (&self.world.items[self.measured_range()], self.args.seed);
+        let offered = load::open_loop(&engine, items, most, seed, self.row_time())?;
+        self.stop_and_audit(engine, self.warm_up_count() + offered.row.payments)?;
+        self.print_row(&offered.row);
         Ok(offered)
     }
 
     /// Runs one closed-loop measurement on a fresh engine.
-    fn closed(&mut self, batch: usize, clients: usize) -> Result<Row> {
+    fn measure_closed_loop(&mut self, batch: usize, clients: usize) -> Result<Row> {
         let engine = warm_engine(self.world, self.dir)?;
-        let (all, how) = (self.measured(), (batch, clients));
-        let row = load::closed(&engine, &self.world.items, all, how, self.row_time())?;
-        self.end(engine, self.known() + row.payments)?;
-        self.say(&row);
+        let (all, how) = (self.measured_range(), (batch, clients));
+        let row = load::closed_loop(&engine, &self.world.items, all, how, self.row_time())?;
+        self.stop_and_audit(engine, self.warm_up_count() + row.payments)?;
+        self.print_row(&row);
         Ok(row)
     }
 
     fn postings(&mut self) -> Result<()> {
         let payments = self.world.items.len();
         for hot in [false, true] {
-            let (items, _) = self.world.signers().sign(&self.world.habits(0, payments, hot))?;
+            let (items, _) =
+                self.world.signers().sign(&self.world.fixed_payee_plan(0, payments, hot))?;
             let submissions = self.world.prepare(&items, ITEMS_PER_SUBMISSION_MAX)?;
             drop(items);
             let engine = Engine::start(self.world, self.dir, false)?;
             let row = load::prepared(&engine, submissions)?;
-            self.end(engine, row.payments)?;
-            self.say(&row);
+            self.stop_and_audit(engine, row.payments)?;
+            self.print_row(&row);
             self.facts.postings.push(row);
         }
         Ok(())
@@ -332,7 +334,7 @@ impl Run<'_> {
 
     fn growth(&mut self) -> Result<()> {
         let pick = |(usual, quick)| if self.args.quick { quick } else { usual };
-        let (most, part) = (pick(GROWTH), pick(GROWTH_PART));
+        let (most, part) = (pick(GROWTH_PAYMENTS), pick(GROWTH_STEP));
         let most = self.args.grow.map_or(most, |most| most as usize);
         let mut signers = self.world.signers();
         let engine = Engine::start(self.world, self.dir, true)?;
@@ -341,22 +343,22 @@ impl Run<'_> {
         let part = part / batch * batch;
         let (mut items, mut settled) = (Arc::default(), 0);
         while settled < most {
-            let plan = self.world.habits(settled, part, false);
+            let plan = self.world.fixed_payee_plan(settled, part, false);
             // Free the previous payments and sign the next in one call, so that each step waits
             // only once for the engine to go idle.
-            items = engine.beside(|| {
+            items = engine.run_unmetered(|| {
                 drop(items);
                 signers.sign(&plan).map(|(items, _)| Arc::new(items))
             })?;
             let verified_per_s = Some(ceiling::verified_per_s(self.world)?);
             let how = (batch, CLIENTS_MIN);
-            let row = load::closed(&engine, &items, 0..part, how, UNTIL_DONE)?;
+            let row = load::closed_loop(&engine, &items, 0..part, how, UNTIL_DONE)?;
             let row = Row { verified_per_s, ..row };
             settled += part;
-            self.say(&row);
+            self.print_row(&row);
             self.facts.growth.push((settled as u64, row));
         }
-        let ended = self.end(engine, settled as u64)?;
+        let ended = self.stop_and_audit(engine, settled as u64)?;
         self.facts.reopened = Some(ended);
         Ok(())
     }
@@ -372,13 +374,13 @@ impl Run<'_> {
     }
 
     /// Stops an engine, and checks that its audit finds exactly the `answered` payments.
-    fn end(&mut self, engine: Engine, answered: u64) -> Result<Ended> {
-        let ended = engine.end(self.world)?;
-        self.facts.audited(&ended, answered);
+    fn stop_and_audit(&mut self, engine: Engine, answered: u64) -> Result<StoreAudit> {
+        let ended = engine.stop_and_audit(self.world)?;
+        self.facts.record_audit(&ended, answered);
         Ok(ended)
     }
 
-    fn say(&self, row: &Row) {
+    fn print_row(&self, row: &Row) {
         self.progress.say(&format!(
             "batches of {}: {} payments, {} a second, p99 {} us",
             row.batch,

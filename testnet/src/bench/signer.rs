@@ -155,8 +155,8 @@ impl Signer {
     /// Fails if a generated record is invalid.
     pub fn author(&self, number: usize) -> Result<Enrolled> {
         let number = u64::try_from(number)?;
-        let time =
-            START + u32::try_from(dice(self.seed, number).next_u64() % u64::from(SPREAD_SECONDS))?;
+        let time = START
+            + u32::try_from(seeded_rng(self.seed, number).next_u64() % u64::from(SPREAD_SECONDS))?;
         self.enrol(number, time)
     }
 
@@ -181,7 +181,7 @@ impl Signer {
     }
 
     fn grant(&self, writer: &Writer, serial: u16) -> Result<(Piece, VerifiedItem)> {
-        let mut dice = dice(self.seed ^ 1, writer.number);
+        let mut rng = seeded_rng(self.seed ^ 1, writer.number);
         let enrolment = serial == 0;
         let limit = amount(if enrolment { 0 } else { LIMIT_MINOR })?;
         let record = Grant {
@@ -189,7 +189,7 @@ impl Signer {
             author: writer.id,
             certificate: 1,
             epoch: 1,
-            author_sealing: SealingKey(random(&mut dice)),
+            author_sealing: SealingKey(random(&mut rng)),
             bank_sealing: SealingKey([4; 32]),
             serial: Serial(serial),
             currency: self.currency,
@@ -222,9 +222,9 @@ impl Signer {
         let position = writer
             .last
             .map_or(Position::First, |(_, previous)| Position::After { sequence, previous });
-        let mut dice = dice(self.seed ^ 2, writer.number << 8 | u64::from(sequence));
-        let body = random::<BODY_BYTES>(&mut dice).to_vec();
-        let minor = 1 + dice.next_u64() % 9_999;
+        let mut rng = seeded_rng(self.seed ^ 2, writer.number << 8 | u64::from(sequence));
+        let body = random::<BODY_BYTES>(&mut rng).to_vec();
+        let minor = 1 + rng.next_u64() % 9_999;
         let header = Header {
             version: VERSION,
             kind: Kind::PAYMENT,
@@ -255,20 +255,20 @@ fn amount(minor: u64) -> Result<Amount> {
 }
 
 /// Returns an independent PRNG stream for the given seed and stream number.
-fn dice(seed: u64, of: u64) -> ChaCha8Rng {
-    let mut dice = ChaCha8Rng::seed_from_u64(seed);
-    dice.set_stream(of);
-    dice
+fn seeded_rng(seed: u64, stream: u64) -> ChaCha8Rng {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    rng.set_stream(stream);
+    rng
 }
 
-fn random<const N: usize>(dice: &mut ChaCha8Rng) -> [u8; N] {
+fn random<const N: usize>(rng: &mut ChaCha8Rng) -> [u8; N] {
     let mut bytes = [0; N];
-    dice.fill_bytes(&mut bytes);
+    rng.fill_bytes(&mut bytes);
     bytes
 }
 
 fn secret(seed: u64, number: u64) -> SecretKey {
-    SecretKey::from_seed(&random(&mut dice(seed ^ 3, number)))
+    SecretKey::from_seed(&random(&mut seeded_rng(seed ^ 3, number)))
 }
 
 fn network(root: &SecretKey) -> Result<Network> {

@@ -16,13 +16,13 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
-use facts::Facts;
+use facts::Results;
 use std::time::Instant;
 
 /// Numbers of isolated network partitions to simulate.
-const PLACES: [u32; 5] = [1, 2, 3, 5, 8];
+const PARTITIONS: [u32; 5] = [1, 2, 3, 5, 8];
 /// Numbers of partitions with `--quick`.
-const PLACES_QUICK: [u32; 2] = [1, 2];
+const PARTITIONS_QUICK: [u32; 2] = [1, 2];
 /// Number of phones with `--quick`.
 const NODES_QUICK: u32 = 30;
 
@@ -62,7 +62,7 @@ pub struct SpreadArgs {
 /// Fails if a case cannot run or is interrupted. Missed targets are listed in the report instead.
 pub fn run(args: &SpreadArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let mut facts = Facts::default();
+    let mut facts = Results::default();
     for (case, setting) in settings(args.quick) {
         if args.only.is_empty() || args.only.contains(&case) {
             let seeds = if setting.nodes >= 1_000 { args.seeds.div_ceil(5) } else { args.seeds };
@@ -72,10 +72,10 @@ pub fn run(args: &SpreadArgs) -> Result<Report> {
         }
     }
     if args.only.is_empty() || args.only.contains(&Case::Loss) {
-        let places: &[u32] = if args.quick { &PLACES_QUICK } else { &PLACES };
+        let places: &[u32] = if args.quick { &PARTITIONS_QUICK } else { &PARTITIONS };
         for pattern in [Pattern::Whole, Pattern::Divided] {
             for places in places {
-                let loss = worst(*places, pattern, args.seeds)?;
+                let loss = worst_loss(*places, pattern, args.seeds)?;
                 progress.say(&format!("{places} places: {loss:?}"));
                 facts.add_loss(loss);
             }
@@ -114,7 +114,7 @@ fn measure(setting: &Setting, seeds: u64, progress: &Progress) -> Result<Row> {
 
 /// Returns the worst result over all seeds: one that exceeds the loss bounds if any does, otherwise
 /// the largest loss.
-fn worst(places: u32, pattern: Pattern, seeds: u64) -> Result<Loss> {
+fn worst_loss(places: u32, pattern: Pattern, seeds: u64) -> Result<Loss> {
     let mut worst: Option<Loss> = None;
     for seed in 1..=seeds {
         check_interrupted()?;

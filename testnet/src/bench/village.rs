@@ -17,12 +17,12 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::Args;
-use facts::Facts;
+use facts::Results;
 use serde_json::{Map, json};
 use std::time::Instant;
 
 /// Number of phones per village.
-const VILLAGE: u32 = 200;
+const PHONES_PER_VILLAGE: u32 = 200;
 /// Approximate number of authors whose payments each phone relays in a large mesh.
 const SCOPE_AUTHORS: u32 = 128;
 /// Phone count from which each phone relays only a shard of the authors, as in the simulator's
@@ -30,7 +30,7 @@ const SCOPE_AUTHORS: u32 = 128;
 const SCOPED_FROM: u32 = 1_000;
 /// Phone count above which the final recovery phase is skipped. That phase connects all phones into
 /// one network, so its cost is not representative of villages.
-const HEALS_MAX: u32 = 200;
+const RECOVERY_NODES_MAX: u32 = 200;
 
 /// Options for the simulator cost benchmark.
 #[derive(Clone, Debug, Args)]
@@ -56,10 +56,10 @@ pub struct VillageArgs {
 /// instead.
 pub fn run(args: &VillageArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let mut facts = Facts::default();
+    let mut facts = Results::default();
     for nodes in &args.nodes {
         check_interrupted()?;
-        let minutes = args.minutes.unwrap_or(minutes_of(*nodes));
+        let minutes = args.minutes.unwrap_or(default_minutes(*nodes));
         progress.say(&format!("{nodes} phones for {minutes} minutes"));
         let row = measure(args.seed, *nodes, minutes)?;
         progress.say(&row.line());
@@ -70,7 +70,7 @@ pub fn run(args: &VillageArgs) -> Result<Report> {
 
 /// Returns the default simulated duration in minutes: an hour, or less where that would take too
 /// long to run.
-fn minutes_of(nodes: u32) -> u32 {
+fn default_minutes(nodes: u32) -> u32 {
     if nodes <= 1_000 { 60 } else { 6 }
 }
 
@@ -86,7 +86,7 @@ fn measure(seed: u64, nodes: u32, minutes: u32) -> Result<Row> {
 
 /// Builds a scenario of 200-phone villages, with faults and adversaries in proportion to its size.
 fn scenario(seed: u64, nodes: u32, minutes: u32) -> Result<Scenario> {
-    let villages = nodes.div_ceil(VILLAGE);
+    let villages = nodes.div_ceil(PHONES_PER_VILLAGE);
     let faults = [
         (Fault::Crash, 4),
         (Fault::CrashUnsynced, 4),
@@ -110,7 +110,7 @@ fn scenario(seed: u64, nodes: u32, minutes: u32) -> Result<Scenario> {
     let parts = json!({
         "nodes": nodes, "gateways": (1 + villages / 10).max(2), "banks": 1, "minutes": minutes,
         "payments_per_hour": 7, "expiry_minutes": 1_440, "claim_minutes": 10_080,
-        "scope_bits": scope_bits, "heals": nodes <= HEALS_MAX,
+        "scope_bits": scope_bits, "heals": nodes <= RECOVERY_NODES_MAX,
         "radio": {
             "villages": villages, "village_m": 150, "range_m": 40, "loss_percent": 10,
             "wifi_percent": 0, "scan_s": 160, "contact_s": 12, "links_max": 5,

@@ -5,7 +5,7 @@
 use super::Options;
 use super::contact::{Contact, Opening, meet};
 use super::difference::{Mix, Pair, Placement};
-use super::facts::{Facts, Walk};
+use super::facts::{ContactSeries, Results};
 use super::sets::SHAPE;
 use super::world::{Node, Shape, World};
 use crate::town::process::check_interrupted;
@@ -19,7 +19,7 @@ pub const WALK_CONTACT_BYTES: u64 = 3 * 15_000;
 /// Byte budget of a short contact, both directions combined.
 pub const SHORT_CONTACT_BYTES: u64 = 10 * 1024;
 /// Number of consecutive contacts without progress after which a series is abandoned.
-const FRUITLESS_MAX: u64 = 16;
+const STALLED_CONTACTS_MAX: u64 = 16;
 
 /// Returns a distinct handshake hash for each seed and contact number.
 pub(super) fn handshake(seed: u64, contact: u64) -> [u8; 32] {
@@ -34,7 +34,7 @@ pub(super) fn handshake(seed: u64, contact: u64) -> [u8; 32] {
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
-pub(super) fn villages(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
+pub(super) fn villages(options: &Options, facts: &mut Results, progress: &Progress) -> Result<()> {
     let people = if options.quick { 20 } else { 100 };
     let entries = if options.quick { 10 } else { 50 };
     progress.say(&format!("two villages of {people} authors with {entries} entries each"));
@@ -45,19 +45,19 @@ pub(super) fn villages(options: &Options, facts: &mut Facts, progress: &Progress
             villages[at / people].take(bytes)?;
         }
     }
-    let mut walk = Walk::new("villages", WALK_CONTACT_BYTES);
+    let mut walk = ContactSeries::new("villages", WALK_CONTACT_BYTES);
     let mut phone = world.empty_node()?;
     let [mut here, mut there] = villages;
     while !is_over(&walk, [&here, &there], &world) {
         check_interrupted()?;
         let mut nodes = [phone, here];
-        let told = meet(
+        let contact = meet(
             &mut nodes,
             &handshake(3, walk.contacts),
             Opening::Advertised,
             Some(WALK_CONTACT_BYTES),
         )?;
-        walk.add(&told);
+        walk.add(&contact);
         let visited;
         [phone, visited] = nodes;
         here = there;
@@ -65,7 +65,7 @@ pub(super) fn villages(options: &Options, facts: &mut Facts, progress: &Progress
     }
     walk.converged = hold_everything([&here, &there], &world);
     walk.entries = u64::from(entries) * 2 * people as u64;
-    facts.expect_of_walk(&walk);
+    facts.check_series(&walk);
     facts.walks.push(walk);
     Ok(())
 }
@@ -74,20 +74,20 @@ pub(super) fn villages(options: &Options, facts: &mut Facts, progress: &Progress
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
-pub(super) fn contacts(options: &Options, facts: &mut Facts, progress: &Progress) -> Result<()> {
+pub(super) fn contacts(options: &Options, facts: &mut Results, progress: &Progress) -> Result<()> {
     let difference = if options.quick { 100 } else { 1_000 };
     let world = World::new(4, 10 * difference, SHAPE)?;
     progress
         .say(&format!("{difference} differing authors in contacts of {SHORT_CONTACT_BYTES} bytes"));
     let mut pair = Pair::new(&world);
-    let mut dice = ChaCha8Rng::seed_from_u64(5);
-    pair.differ(Mix::Mixed, Placement::Scattered, difference, &mut dice)?;
-    let mut walk = Walk::new("contacts", SHORT_CONTACT_BYTES);
+    let mut rng = ChaCha8Rng::seed_from_u64(5);
+    pair.differ(Mix::Mixed, Placement::Scattered, difference, &mut rng)?;
+    let mut walk = ContactSeries::new("contacts", SHORT_CONTACT_BYTES);
     let equal = |pair: &Pair<'_>| {
         let [first, second] = &pair.nodes;
         first.replica.digest() == second.replica.digest()
     };
-    while !equal(&pair) && walk.fruitless_in_a_row < FRUITLESS_MAX {
+    while !equal(&pair) && walk.fruitless_in_a_row < STALLED_CONTACTS_MAX {
         check_interrupted()?;
         let hash = handshake(5, walk.contacts);
         let budget = Some(SHORT_CONTACT_BYTES);
@@ -95,7 +95,7 @@ pub(super) fn contacts(options: &Options, facts: &mut Facts, progress: &Progress
     }
     walk.converged = equal(&pair);
     walk.difference = difference as u64;
-    facts.expect_of_walk(&walk);
+    facts.check_series(&walk);
     facts.walks.push(walk);
     Ok(())
 }
@@ -105,19 +105,19 @@ fn hold_everything(villages: [&Node; 2], world: &World) -> bool {
     villages.iter().all(|village| village.replica.digest() == all)
 }
 
-fn is_over(walk: &Walk, villages: [&Node; 2], world: &World) -> bool {
-    walk.fruitless_in_a_row >= FRUITLESS_MAX || hold_everything(villages, world)
+fn is_over(walk: &ContactSeries, villages: [&Node; 2], world: &World) -> bool {
+    walk.fruitless_in_a_row >= STALLED_CONTACTS_MAX || hold_everything(villages, world)
 }
 
-impl Walk {
-    fn add(&mut self, told: &Contact) {
+impl ContactSeries {
+    fn add(&mut self, contact: &Contact) {
         self.contacts += 1;
-        self.total_bytes += told.cost.total();
-        self.payload_bytes += told.cost.missing();
-        self.items += told.new_items;
-        let peak = told.cost.meter.peak_bytes.into_iter().max().unwrap_or(0);
+        self.total_bytes += contact.cost.total();
+        self.payload_bytes += contact.cost.missing();
+        self.items += contact.new_items;
+        let peak = contact.cost.meter.peak_bytes.into_iter().max().unwrap_or(0);
         self.peak_session_bytes = self.peak_session_bytes.max(peak);
-        if told.new_items == 0 {
+        if contact.new_items == 0 {
             self.fruitless += 1;
             self.fruitless_in_a_row += 1;
         } else {

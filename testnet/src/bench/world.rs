@@ -15,12 +15,12 @@ use std::sync::Arc;
 
 /// Copy-on-write item store: a base shared by all nodes, and one node's own changes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Layers {
+pub(super) struct LayeredStore {
     base: Arc<BTreeMap<Key, Vec<u8>>>,
     own: BTreeMap<Key, Option<Vec<u8>>>,
 }
 
-impl Shelf for Layers {
+impl Shelf for LayeredStore {
     fn item(&self, key: &Key) -> Option<Vec<u8>> {
         match self.own.get(key) {
             Some(own) => own.clone(),
@@ -29,14 +29,14 @@ impl Shelf for Layers {
     }
 
     fn items(&self, author: &AuthorId) -> Vec<Vec<u8>> {
-        let base = pieces(&self.base, author).filter(|(key, _)| !self.own.contains_key(key));
-        let own = pieces(&self.own, author).filter_map(|(_, bytes)| bytes.as_ref());
+        let base = author_items(&self.base, author).filter(|(key, _)| !self.own.contains_key(key));
+        let own = author_items(&self.own, author).filter_map(|(_, bytes)| bytes.as_ref());
         base.map(|(_, bytes)| bytes).chain(own).cloned().collect()
     }
 }
 
 /// Returns an author's grants and log entries, the only per-author items in this benchmark.
-fn pieces<'a, T>(
+fn author_items<'a, T>(
     items: &'a BTreeMap<Key, T>,
     author: &AuthorId,
 ) -> impl Iterator<Item = (&'a Key, &'a T)> {
@@ -50,7 +50,7 @@ fn pieces<'a, T>(
 pub struct Node {
     /// The node's replicated state.
     pub replica: Replica,
-    pub(super) shelf: Layers,
+    pub(super) shelf: LayeredStore,
 }
 
 impl Node {
@@ -81,7 +81,7 @@ impl Node {
     }
 
     /// Moves this node's own items into the shared base, so that later clones do not copy them.
-    fn settle(&mut self) {
+    fn share_items(&mut self) {
         let own = std::mem::take(&mut self.shelf.own);
         let base = Arc::make_mut(&mut self.shelf.base);
         base.extend(own.into_iter().filter_map(|(key, bytes)| Some((key, bytes?))));
@@ -112,7 +112,7 @@ impl World {
         let replica = Replica::new(signer.network().clone());
         let mut world = Self {
             signer,
-            base: Node { replica, shelf: Layers::default() },
+            base: Node { replica, shelf: LayeredStore::default() },
             writers: Vec::with_capacity(authors),
             by_time: Vec::new(),
         };
@@ -123,7 +123,7 @@ impl World {
             check_interrupted()?;
             world.add(first..authors.min(first + BATCH))?;
         }
-        world.base.settle();
+        world.base.share_items();
         world.by_time = (0..authors).collect();
         world.by_time.sort_by_key(|at| (world.writers[*at].time, *at));
         Ok(world)
@@ -135,11 +135,11 @@ impl World {
     /// As for [`World::new`].
     pub fn empty_node(&self) -> Result<Node> {
         let replica = Replica::new(self.signer.network().clone());
-        let mut node = Node { replica, shelf: Layers::default() };
+        let mut node = Node { replica, shelf: LayeredStore::default() };
         for item in self.signer.bank_items()? {
             node.take(&item)?;
         }
-        node.settle();
+        node.share_items();
         Ok(node)
     }
 
@@ -175,7 +175,7 @@ impl World {
 
     /// Returns an author's items from the base node's store, grants first.
     pub fn pieces_of(&self, author: &AuthorId) -> impl Iterator<Item = (&Key, &Vec<u8>)> {
-        pieces(&self.base.shelf.base, author)
+        author_items(&self.base.shelf.base, author)
     }
 }
 
@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_seed_makes_one_world_and_all_of_it_verifies() {
+    fn generated_records_are_deterministic_and_valid() {
         let shape = Shape { enrolled: true, entries: 2 };
         let world = World::new(7, 20, shape).unwrap();
         let again = World::new(7, 20, shape).unwrap();

@@ -15,7 +15,7 @@ const ATT_BYTES: usize = 3;
 /// Maximum attribute value length that Bluetooth stacks accept, in bytes.
 const VALUE_BYTES_MAX: usize = 510;
 /// Size of the longest response message, in bytes: a receipt that includes the payee's key.
-const ANSWER_BYTES: usize = 243;
+const RESPONSE_BYTES: usize = 243;
 /// Sizes of a single-grant payment offer, as (payee already knows payer and bank, bytes).
 /// `docs/protocol/ble.md` derives them from the protocol's test vectors.
 const OFFERS: [(bool, usize); 2] = [(true, 898), (false, 1_496)];
@@ -40,10 +40,10 @@ pub struct Offer {
 /// # Errors
 /// Fails if the link does not deliver the response.
 pub fn count() -> Result<Vec<Offer>> {
-    OFFERS.iter().map(|(payee_knows, bytes)| of(*payee_knows, *bytes)).collect()
+    OFFERS.iter().map(|(payee_knows, bytes)| measure_offer(*payee_knows, *bytes)).collect()
 }
 
-fn of(payee_knows: bool, bytes: usize) -> Result<Offer> {
+fn measure_offer(payee_knows: bool, bytes: usize) -> Result<Offer> {
     let mut offer =
         Offer { payee_knows, bytes, writes: Vec::new(), notifications: Vec::new(), round_trips: 0 };
     for mtu in MTUS {
@@ -80,7 +80,7 @@ fn exchange(bytes_max: usize, offer: usize) -> Result<Exchange> {
         }
         while let Some(event) = payee.next_event(now_ms) {
             if matches!(event, Event::Replayable(_) | Event::Message(_)) {
-                payee.send(&vec![17; ANSWER_BYTES]).context("an answer")?;
+                payee.send(&vec![17; RESPONSE_BYTES]).context("an answer")?;
             }
         }
         while let Some(value) = payee.transmit(now_ms, bytes_max) {
@@ -89,7 +89,7 @@ fn exchange(bytes_max: usize, offer: usize) -> Result<Exchange> {
         }
         while let Some(event) = payer.next_event(now_ms) {
             if let Event::Message(bytes) = event {
-                ensure!(bytes.len() == ANSWER_BYTES, "another answer");
+                ensure!(bytes.len() == RESPONSE_BYTES, "another answer");
                 return Ok(seen);
             }
         }
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_payment_is_one_round_trip_and_its_writes_are_those_of_the_document() {
+    fn payment_takes_one_round_trip_and_documented_writes() {
         let counted = count().unwrap();
         assert!(counted.iter().all(|offer| offer.round_trips == 1));
         let writes = |at: usize| counted[at].writes.iter().map(|(_, writes)| *writes);

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// Columns of the table of payment offer costs.
-const OFFER: [&str; 6] = [
+const OFFER_COLUMNS: [&str; 6] = [
     "payee_knows",
     "bytes",
     "round_trips",
@@ -20,7 +20,7 @@ const OFFER: [&str; 6] = [
 
 /// Result of one Bluetooth scenario.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Held {
+pub(crate) struct ScenarioResult {
     /// Name of the scenario.
     pub scenario: String,
     /// Whether the scenario passed.
@@ -34,15 +34,15 @@ pub(crate) struct Held {
     pub figures: BTreeMap<String, u64>,
 }
 
-impl Held {
+impl ScenarioResult {
     /// Creates a failed result for an error that occurred outside any scenario.
-    pub(super) fn broken(scenario: &str, seen: String) -> Self {
+    pub(super) fn failure(scenario: &str, seen: String) -> Self {
         let (scenario, figures) = (scenario.to_owned(), BTreeMap::new());
         Self { scenario, held: false, seen, ms: 0, figures }
     }
 }
 
-impl fmt::Display for Held {
+impl fmt::Display for ScenarioResult {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let word = if self.held { "held" } else { "FAILED" };
         let (seconds, tenths) = (self.ms / 1_000, self.ms % 1_000 / 100);
@@ -52,19 +52,19 @@ impl fmt::Display for Held {
 
 /// Accumulated results of the Bluetooth tests.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Facts {
+pub(super) struct Results {
     /// Scenario results, in order of completion.
-    pub scenarios: Vec<Held>,
+    pub scenarios: Vec<ScenarioResult>,
     /// Bluetooth cost of each kind of payment offer.
     pub offers: Vec<Offer>,
 }
 
-impl Facts {
+impl Results {
     /// Builds the report, which passes only if at least one scenario ran and none failed.
     pub(super) fn report(self, elapsed_ms: u64) -> Report {
         let mut expectations = Expectations::default();
         expectations.at_least("scenarios", self.scenarios.len() as u64, 1);
-        for Held { scenario, held, seen, .. } in &self.scenarios {
+        for ScenarioResult { scenario, held, seen, .. } in &self.scenarios {
             expectations.note(scenario, "as it must be".to_owned(), seen.clone(), *held);
         }
         let failed = self.scenarios.iter().filter(|held| !held.held).count();
@@ -102,7 +102,7 @@ impl Facts {
         let tables = vec![
             Table::of_list("", &facts["scenarios"], &["scenario", "held", "ms", "seen"]),
             Table::of_fields("Figures", &facts["figures"]),
-            Table::of_list("First message of a payer", &facts["offers"], &OFFER),
+            Table::of_list("First message of a payer", &facts["offers"], &OFFER_COLUMNS),
         ];
         Report { facts, tables, expectations, elapsed_ms, ..Report::default() }
     }

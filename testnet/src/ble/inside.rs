@@ -4,8 +4,8 @@
 mod node;
 mod scenarios;
 
-use super::facts::Held;
-use super::{LINE, Machine, Play};
+use super::facts::ScenarioResult;
+use super::{Machine, Play, RESULT_PREFIX};
 use crate::bench::measure::Spread;
 use anyhow::{Context, Result, ensure};
 use node::Node;
@@ -25,20 +25,20 @@ const TAIL_LINES: usize = 60;
 
 /// Summary and measurements of a successful scenario.
 #[derive(Debug, Default)]
-struct Seen {
+struct Observations {
     text: String,
     figures: BTreeMap<String, u64>,
 }
 
-impl From<String> for Seen {
+impl From<String> for Observations {
     fn from(text: String) -> Self {
         Self { text, figures: BTreeMap::new() }
     }
 }
 
-impl Seen {
+impl Observations {
     /// Records the median, 95th percentile and maximum of some durations.
-    fn spread(&mut self, name: &str, ms: impl Iterator<Item = u64>) {
+    fn record_percentiles(&mut self, name: &str, ms: impl Iterator<Item = u64>) {
         let Spread { p50, p95, max, .. } = Spread::of(ms);
         for (of, ms) in [("p50", p50), ("p95", p95), ("max", max)] {
             self.figures.insert(format!("{name}_{of}_ms"), ms);
@@ -63,13 +63,13 @@ struct Guest {
 
 /// Returns the names of all scenarios.
 pub(super) fn names() -> Vec<&'static str> {
-    Machine::ALL.into_iter().flat_map(|machine| wanted(machine, &[])).collect()
+    Machine::ALL.into_iter().flat_map(|machine| selected_names(machine, &[])).collect()
 }
 
 /// Returns the names of a machine's scenarios that are listed in `only`, or all of them if `only`
 /// is empty.
-pub(super) fn wanted(machine: Machine, only: &[String]) -> Vec<&'static str> {
-    let names = scenarios::of(machine).iter().map(|(name, _)| *name);
+pub(super) fn selected_names(machine: Machine, only: &[String]) -> Vec<&'static str> {
+    let names = scenarios::for_machine(machine).iter().map(|(name, _)| *name);
     names.filter(|name| only.is_empty() || only.iter().any(|only| only == name)).collect()
 }
 
@@ -88,25 +88,29 @@ pub fn run(options: &Play) -> Result<()> {
         shows_logs: options.logs,
     };
     let mut failed = 0;
-    let all = Machine::ALL.into_iter().flat_map(scenarios::of);
+    let all = Machine::ALL.into_iter().flat_map(scenarios::for_machine);
     for (name, play) in all.filter(|(name, _)| options.only.iter().any(|only| only == name)) {
-        let held = guest.play(name, *play);
+        let held = guest.run_scenario(name, *play);
         failed += u32::from(!held.held);
-        println!("{LINE}{}", serde_json::to_string(&held)?);
+        println!("{RESULT_PREFIX}{}", serde_json::to_string(&held)?);
     }
     ensure!(failed == 0, "{failed} scenarios did not hold");
     Ok(())
 }
 
 impl Guest {
-    fn play(&mut self, name: &str, play: fn(&mut Self) -> Result<Seen>) -> Held {
+    fn run_scenario(
+        &mut self,
+        name: &str,
+        play: fn(&mut Self) -> Result<Observations>,
+    ) -> ScenarioResult {
         let start = Instant::now();
-        let fallen = daemon_falls();
+        let fallen = daemon_crashes();
         self.logs.clear();
         let played = play(self);
         for log in &self.logs {
             if self.shows_logs {
-                println!("{name}: {}\n{}", log.display(), text(log));
+                println!("{name}: {}\n{}", log.display(), read_log(log));
             } else if played.is_err() {
                 eprintln!("{name}: {}\n{}", log.display(), tail(log));
             }
@@ -114,14 +118,14 @@ impl Guest {
         let ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
         let (held, mut seen) = match played {
             Ok(seen) => (true, seen),
-            Err(error) => (false, Seen::from(format!("{error:#}"))),
+            Err(error) => (false, Observations::from(format!("{error:#}"))),
         };
-        let falls = daemon_falls().saturating_sub(fallen);
+        let falls = daemon_crashes().saturating_sub(fallen);
         if falls > 0 {
             seen.figures.insert(format!("{name}_daemon_falls"), falls);
         }
         let scenario = name.to_owned();
-        Held { scenario, held, seen: seen.text, ms, figures: seen.figures }
+        ScenarioResult { scenario, held, seen: seen.text, ms, figures: seen.figures }
     }
 
     fn dir(&self, name: &str) -> PathBuf {
@@ -139,12 +143,12 @@ impl Guest {
     /// Starts the named person's device on a Bluetooth adapter, with no network peers.
     fn start(&mut self, name: &'static str, adapter: &str, more: &[&str]) -> Result<Node> {
         let args = [&["--ble", adapter, "--reach", "none"], more].concat();
-        let node = self.start_plain(name, &args)?;
+        let node = self.start_node(name, &args)?;
         node.await_bluetooth()?;
         Ok(node)
     }
 
-    fn start_plain(&mut self, name: &'static str, args: &[&str]) -> Result<Node> {
+    fn start_node(&mut self, name: &'static str, args: &[&str]) -> Result<Node> {
         self.started += 1;
         let log = self.payload.join(format!("{name}-{}.log", self.started));
         self.logs.push(log.clone());
@@ -162,12 +166,12 @@ impl Guest {
 /// Kills and restarts `bluetoothd`, as a crash or an upgrade would. If given, `configuration`
 /// replaces its `main.conf`.
 fn restart_bluetoothd(configuration: Option<&str>) -> Result<()> {
-    daemon("kill")?;
+    control_daemon("kill")?;
     if let Some(text) = configuration {
         std::fs::write("/etc/bluetooth/main.conf", text).context("main.conf")?;
     }
     std::thread::sleep(std::time::Duration::from_secs(1));
-    daemon("start")?;
+    control_daemon("start")?;
     node::until(|| Ok(has_adapters())).context("the daemon does not come back")
 }
 
@@ -184,7 +188,7 @@ fn has_adapters() -> bool {
     })
 }
 
-fn daemon(what: &str) -> Result<()> {
+fn control_daemon(what: &str) -> Result<()> {
     let status = Command::new("bluetooth-daemon").arg(what).status();
     ensure!(status.context("bluetooth-daemon")?.success(), "bluetooth-daemon {what}");
     Ok(())
@@ -192,30 +196,30 @@ fn daemon(what: &str) -> Result<()> {
 
 /// Returns how often `bluetoothd` has crashed. The guest restarts it automatically, as real systems
 /// do.
-fn daemon_falls() -> u64 {
-    u64::try_from(count(Path::new(DAEMON_LOG), "bluetoothd fell over")).unwrap_or(u64::MAX)
+fn daemon_crashes() -> u64 {
+    u64::try_from(count_in_log(Path::new(DAEMON_LOG), "bluetoothd fell over")).unwrap_or(u64::MAX)
 }
 
-fn text(log: &Path) -> String {
+fn read_log(log: &Path) -> String {
     std::fs::read_to_string(log).unwrap_or_default()
 }
 
 /// Returns the last `TAIL_LINES` lines of a log.
 fn tail(log: &Path) -> String {
-    let text = text(log);
+    let text = read_log(log);
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
 }
 
 /// Returns the timestamp of the last log line that contains `what`.
 fn last_logged(log: &Path, what: &str) -> Result<SystemTime> {
-    let text = text(log);
+    let text = read_log(log);
     let line = text.lines().rev().find(|line| line.contains(what)).context("nothing is logged")?;
     let at = line.split_whitespace().next().unwrap_or_default();
     humantime::parse_rfc3339(at).with_context(|| format!("{at} is no time"))
 }
 
 /// Counts the occurrences of `what` in a log.
-fn count(log: &Path, what: &str) -> usize {
-    text(log).matches(what).count()
+fn count_in_log(log: &Path, what: &str) -> usize {
+    read_log(log).matches(what).count()
 }

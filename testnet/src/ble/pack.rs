@@ -16,10 +16,10 @@ use std::process::Command;
 /// Test users: a payer, two payees, a traveller, and a double spender whose device is cloned.
 pub(super) const PEOPLE: [&str; 5] = ["asha", "ravi", "sita", "mira", "kiran"];
 /// Scenarios that need the independent Bluetooth stack.
-const FOREIGN: &[&str] =
+const FOREIGN_SCENARIOS: &[&str] =
     &["foreign-gatt", "foreign-l2cap", "foreign-l2cap-info", "hostile", "three-at-once"];
 /// Scenarios that need the driver's `two_adapters` example.
-const DRIVER: &[&str] = &["floor", "goodput"];
+const DRIVER_SCENARIOS: &[&str] = &["floor", "goodput"];
 /// Name of the double spender's cloned device.
 pub(super) const CLONE: &str = "clone";
 /// Guest memory, in megabytes. Must also hold the in-memory file system with the binaries.
@@ -55,10 +55,13 @@ pub(super) fn pack(dir: &Path, binaries: &Binaries, play: &Play) -> Result<PathB
     }
     // Package these only when a selected scenario needs them: both are slow, and the Python client
     // needs the network.
-    for (what, needed_by) in [("pack-foreign", FOREIGN), ("pack-driver", DRIVER)] {
+    for (what, needed_by) in
+        [("pack-foreign", FOREIGN_SCENARIOS), ("pack-driver", DRIVER_SCENARIOS)]
+    {
         let needs = |name: &String| needed_by.contains(&name.as_str());
         if play.only.is_empty() || play.only.iter().any(needs) {
-            let packed = Command::new("bash").arg(super::rig()).arg(what).arg(&payload).status();
+            let packed =
+                Command::new("bash").arg(super::guest_script()).arg(what).arg(&payload).status();
             ensure!(packed.context("bash is missing")?.success(), "{what}: see above");
         }
     }

@@ -17,18 +17,18 @@ use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result};
-use damage::Homes;
-use facts::Facts;
-use memory::Memory;
+use damage::DataDirectories;
+use facts::Results;
+use memory::AcknowledgementLog;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 use rounds::Chaos;
 use std::path::Path;
 use std::time::{Duration, Instant};
-use town::Town;
+use town::Cluster;
 
 /// Amount of every payment, in minor units.
-const EACH_MINOR: u64 = 125;
+const PAYMENT_MINOR: u64 = 125;
 /// Number of kills between pauses (SIGSTOP).
 const KILLS_PER_STOP: u64 = 4;
 const KILLS_PER_POWER_CUT: u64 = 6;
@@ -70,21 +70,21 @@ pub fn run(options: &Options) -> Result<Report> {
     let progress = Progress::new(start);
     let dir = tempfile::Builder::new().prefix("hundi-chaos-").tempdir();
     let dir = dir.context("cannot make a temporary directory")?;
-    let mut facts = Facts::default();
-    let town = Town::start(dir.path(), &mut facts)?;
+    let mut facts = Results::default();
+    let town = Cluster::start(dir.path(), &mut facts)?;
     progress.say("a gateway and devices run, with accounts and grants");
     let dice = ChaCha8Rng::seed_from_u64(options.seed);
-    let mut chaos = Chaos { town, memory: Memory::default(), facts, dice };
+    let mut chaos = Chaos { town, memory: AcknowledgementLog::default(), facts, rng: dice };
     let mut expectations = Expectations::default();
-    let ended = live(&mut chaos, options, start, &progress).and_then(|()| {
+    let ended = inject_faults(&mut chaos, options, start, &progress).and_then(|()| {
         progress.say("now everything settles");
-        settle::settle(&mut chaos, &mut expectations)
+        settle::settle_and_check(&mut chaos, &mut expectations)
     });
-    let Chaos { mut town, memory, mut facts, mut dice } = chaos;
+    let Chaos { mut town, memory, mut facts, rng: mut dice } = chaos;
     match ended {
         Ok(()) => {
-            let homes = Homes::new(&town, &memory.settled)?;
-            after(&mut town, &homes, dir.path(), &mut dice, &mut facts, &progress)?;
+            let homes = DataDirectories::new(&town, &memory.settled)?;
+            audit_and_corrupt(&mut town, &homes, dir.path(), &mut dice, &mut facts, &progress)?;
         }
         Err(error) => {
             check_interrupted()?;
@@ -105,7 +105,12 @@ pub fn run(options: &Options) -> Result<Report> {
 }
 
 /// Injects faults under load until the stop condition is met.
-fn live(chaos: &mut Chaos, options: &Options, start: Instant, progress: &Progress) -> Result<()> {
+fn inject_faults(
+    chaos: &mut Chaos,
+    options: &Options,
+    start: Instant,
+    progress: &Progress,
+) -> Result<()> {
     let is_over = |kills| match options.until {
         Until::Kills(count) => kills >= count,
         Until::Elapsed(time) => start.elapsed() >= time,
@@ -114,7 +119,7 @@ fn live(chaos: &mut Chaos, options: &Options, start: Instant, progress: &Progres
         chaos.kill()?;
         let kills = chaos.facts.kills;
         if kills.is_multiple_of(KILLS_PER_STOP) {
-            chaos.stop()?;
+            chaos.pause()?;
         }
         if kills.is_multiple_of(KILLS_PER_POWER_CUT) {
             chaos.power_cut()?;
@@ -134,17 +139,17 @@ fn live(chaos: &mut Chaos, options: &Options, start: Instant, progress: &Progres
 }
 
 /// Stops every process, audits the stores offline, and runs the corruption tests on copies of them.
-fn after(
-    town: &mut Town,
-    homes: &Homes,
+fn audit_and_corrupt(
+    town: &mut Cluster,
+    homes: &DataDirectories,
     dir: &Path,
-    dice: &mut ChaCha8Rng,
-    facts: &mut Facts,
+    rng: &mut ChaCha8Rng,
+    facts: &mut Results,
     progress: &Progress,
 ) -> Result<()> {
     town.stop()?;
-    Town::everybody().try_for_each(|victim| town.look_offline(victim, facts))?;
+    Cluster::all_processes().try_for_each(|victim| town.check_offline(victim, facts))?;
     let count = (facts.kills / KILLS_PER_CORRUPTION).max(CORRUPTIONS_MIN);
     progress.say(&format!("everything is settled; now {count} stores are damaged"));
-    homes.damage(count, dir, dice, facts, progress)
+    homes.damage(count, dir, rng, facts, progress)
 }

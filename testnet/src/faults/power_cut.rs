@@ -25,7 +25,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use writer::{Hold, Said, Writer, WriterOptions};
+use writer::{Hold, Writer, WriterOptions, WriterProgress};
 
 /// Size of the disk image, in bytes.
 const DISK_BYTES: u64 = 96 << 20;
@@ -75,35 +75,35 @@ pub struct Options {
 /// instead.
 pub fn run(options: &Options) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let node = cut_often(StoreKind::Node, options, &progress)?;
-    let journal = cut_often(StoreKind::Journal, options, &progress)?;
+    let node = run_cuts(StoreKind::Node, options, &progress)?;
+    let journal = run_cuts(StoreKind::Journal, options, &progress)?;
     Ok(report(options, [node, journal], progress.elapsed_ms()))
 }
 
-fn cut_often(kind: StoreKind, options: &Options, progress: &Progress) -> Result<Counts> {
+fn run_cuts(kind: StoreKind, options: &Options, progress: &Progress) -> Result<Counts> {
     progress.say(&format!("{} power cuts of the {} store", options.cuts, kind.word()));
-    let mut dice = ChaCha8Rng::seed_from_u64(options.seed);
+    let mut rng = ChaCha8Rng::seed_from_u64(options.seed);
     let mut counts = Counts { store: kind.word(), ..Counts::default() };
-    let mut rig = Rig::new(kind)?;
+    let mut rig = Fixture::new(kind)?;
     for round in 0..options.cuts {
         check_interrupted()?;
         if round > 0 && (round.is_multiple_of(CUTS_PER_STORE) || !options.barrier) {
-            rig = Rig::new(kind)?;
+            rig = Fixture::new(kind)?;
         }
         // Skip the preliminary kill on a new store, so that the cut can hit its creation.
         let begins = options.barrier && round.is_multiple_of(CUTS_PER_STORE);
-        let killed = if begins { Ok(()) } else { rig.kill(&mut dice, &mut counts)? };
+        let killed = if begins { Ok(()) } else { rig.kill(&mut rng, &mut counts)? };
         let verdict = match killed {
-            Ok(()) => rig.cut(round, options.barrier, &mut dice, &mut counts)?,
+            Ok(()) => rig.cut(round, options.barrier, &mut rng, &mut counts)?,
             failed => failed,
         };
         if let Err(failure) = verdict {
             let line = format!("{} store, cut {}: {failure}", kind.word(), round + 1);
             progress.say(&line);
-            counts.note(&failure, line);
+            counts.record_failure(&failure, line);
             // The failed store is no baseline for later cuts. Start a new one, and keep the old for
             // debugging.
-            let failed = std::mem::replace(&mut rig, Rig::new(kind)?);
+            let failed = std::mem::replace(&mut rig, Fixture::new(kind)?);
             if options.barrier {
                 progress.say(&format!("its disk is kept in {}", failed.keep().display()));
             }
@@ -113,7 +113,7 @@ fn cut_often(kind: StoreKind, options: &Options, progress: &Progress) -> Result<
 }
 
 /// Test fixture: a loop disk, the store on it, and a model of the store's expected contents.
-struct Rig {
+struct Fixture {
     kind: StoreKind,
     // Drop order: the disk must be unmounted before its directory is removed.
     disk: Disk,
@@ -121,7 +121,7 @@ struct Rig {
     model: Box<dyn Model>,
 }
 
-impl Rig {
+impl Fixture {
     fn new(kind: StoreKind) -> Result<Self> {
         let dir = tempfile::Builder::new().prefix("hundi-power-cut-").tempdir();
         let dir = dir.context("cannot make a temporary directory")?;
@@ -132,13 +132,13 @@ impl Rig {
     /// Lets a writer persist some batches, kills it with the power on, and verifies the store. This
     /// also ensures that the store exists, so that a later cut without fsync shows up as lost
     /// batches.
-    fn kill(&mut self, dice: &mut ChaCha8Rng, counts: &mut Counts) -> Result<Result<(), Failure>> {
+    fn kill(&mut self, rng: &mut ChaCha8Rng, counts: &mut Counts) -> Result<Result<(), Failure>> {
         let dir = self.store_dir();
         let options =
             WriterOptions { store: self.kind, dir: dir.clone(), barrier: true, hold: None };
         let mut writer = Writer::start(&options, self.model.done())?;
-        writer.hear_acknowledged(BATCHES_MAX);
-        std::thread::sleep(Duration::from_micros(dice.next_u64() % WAIT_US_MAX));
+        writer.await_acknowledged(BATCHES_MAX);
+        std::thread::sleep(Duration::from_micros(rng.next_u64() % WAIT_US_MAX));
         let said = writer.kill()?;
         counts.kills += 1;
         counts.freed += said.freed;
@@ -163,10 +163,10 @@ impl Rig {
         &mut self,
         round: u64,
         barrier: bool,
-        dice: &mut ChaCha8Rng,
+        rng: &mut ChaCha8Rng,
         counts: &mut Counts,
     ) -> Result<Result<(), Failure>> {
-        let times = 1 + dice.next_u64() % BATCHES_MAX;
+        let times = 1 + rng.next_u64() % BATCHES_MAX;
         let hold = match round % 3 {
             _ if !barrier => None,
             0 => None,
@@ -179,31 +179,36 @@ impl Rig {
         let mut writer = Writer::start(&options, self.model.done())?;
         match hold {
             None if barrier => {
-                writer.hear_acknowledged(times);
+                writer.await_acknowledged(times);
                 // Cut at a random point in the following batches.
-                std::thread::sleep(Duration::from_micros(dice.next_u64() % WAIT_US_MAX));
+                std::thread::sleep(Duration::from_micros(rng.next_u64() % WAIT_US_MAX));
             }
-            None => writer.hear_acknowledged(BATCHES_WITHOUT_BARRIER),
-            Some(_) => while !writer.said.held && writer.hear() {},
+            None => writer.await_acknowledged(BATCHES_WITHOUT_BARRIER),
+            Some(_) => while !writer.progress.held && writer.read_progress() {},
         }
         // Only a failure before the cut counts: afterwards the writer is expected to fail.
-        let failed = writer.said.failed.clone();
+        let failed = writer.progress.failed.clone();
         cutter.cut()?;
         let said = writer.kill()?;
-        counts.cut(&said, hold);
+        counts.record_cut(&said, hold);
         self.disk.reboot()?;
         if let Some(reason) = failed {
             return Ok(Err(Failure::Contradiction(format!("the writer failed: {reason}"))));
         }
-        Ok(self.look(&dir, &said, counts))
+        Ok(self.verify_store(&dir, &said, counts))
     }
 
     /// Verifies the store against the writer's reported progress, and updates the counters.
-    fn look(&mut self, dir: &Path, said: &Said, counts: &mut Counts) -> Result<(), Failure> {
+    fn verify_store(
+        &mut self,
+        dir: &Path,
+        progress: &WriterProgress,
+        counts: &mut Counts,
+    ) -> Result<(), Failure> {
         let before = self.model.done();
-        let found = self.model.verify(dir, said)?;
+        let found = self.model.verify(dir, progress)?;
         counts.batches += found.done - before;
-        counts.unacknowledged_found += u64::from(found.done > said.acknowledged);
+        counts.unacknowledged_found += u64::from(found.done > progress.acknowledged);
         counts.torn_tails += u64::from(found.opened.torn_bytes > 0);
         match found.opened.index {
             IndexState::Fresh => {}
@@ -216,7 +221,7 @@ impl Rig {
 
 fn model(kind: StoreKind) -> Result<Box<dyn Model>> {
     Ok(match kind {
-        StoreKind::Node => Box::new(device::Expected::default()),
-        StoreKind::Journal => Box::new(books::Expected::new()?),
+        StoreKind::Node => Box::new(device::DeviceModel::default()),
+        StoreKind::Journal => Box::new(books::JournalModel::new()?),
     })
 }

@@ -18,7 +18,7 @@ use std::time::Instant;
 /// driver would kill only the script and leave the browser running.
 const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
 /// Text that precedes the port number in `chromedriver`'s startup output.
-const LISTENS: &str = "successfully on port ";
+const PORT_MARKER: &str = "successfully on port ";
 /// A host name that resolves to this machine, but that browsers treat as an insecure remote origin.
 pub const INSECURE: &str = "pay.example";
 /// JSON key of an element reference in the WebDriver protocol.
@@ -26,7 +26,7 @@ const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
 
 /// JavaScript that marks an element as the click target and cancels clicks that miss it. WebDriver
 /// locates an element before clicking, so a layout shift in between could hit another one.
-const AIM: &str = "const [element] = arguments;
+const MARK_TARGET_SCRIPT: &str = "const [element] = arguments;
     // The driver does not scroll an element out from under the sticky bottom bar.
     const { x, y, width, height } = element.getBoundingClientRect();
     const isUnderBar = document.elementFromPoint(x + width / 2, (y + Math.min(y + height, innerHeight)) / 2)?.closest('.dock');
@@ -40,19 +40,19 @@ const AIM: &str = "const [element] = arguments;
     window.aim = element.disabled ? null : element";
 /// JavaScript that returns whether the click reached its target. Also true after a navigation,
 /// because the new page has no target.
-const HAS_HIT: &str = "const hit = !window.aim; if (!hit) window.aim = null; return hit";
+const CHECK_HIT_SCRIPT: &str = "const hit = !window.aim; if (!hit) window.aim = null; return hit";
 
 /// Handle to a `chromedriver` process, which concurrent tests share by default.
 #[derive(Debug)]
 pub struct Driver {
-    process: Arc<Listening>,
+    process: Arc<DriverProcess>,
     agent: ureq::Agent,
     /// Whether to start the headless shell instead of the full browser.
     uses_shell: bool,
 }
 
 #[derive(Debug)]
-struct Listening {
+struct DriverProcess {
     child: Child,
     /// Kept open, because `chromedriver` exits when its output is closed.
     _output: BufReader<ChildStdout>,
@@ -61,13 +61,13 @@ struct Listening {
 
 /// Number of attempts to start `chromedriver`. It exits if the port it picks for IPv4 is already in
 /// use for IPv6.
-const STARTS: usize = 10;
+const START_ATTEMPTS: usize = 10;
 
-impl Listening {
+impl DriverProcess {
     /// Starts `chromedriver` on a free port.
     fn start() -> Result<Self> {
         let mut said = String::new();
-        for _ in 0..STARTS {
+        for _ in 0..START_ATTEMPTS {
             let mut command = Command::new("chromedriver");
             command.arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped());
             let mut child =
@@ -75,7 +75,7 @@ impl Listening {
             let output = child.stdout.take().context("chromedriver says nothing")?;
             let (mut output, mut line) = (BufReader::new(output), String::new());
             while output.read_line(&mut line)? > 0 {
-                if let Some((_, port)) = line.trim_end().rsplit_once(LISTENS) {
+                if let Some((_, port)) = line.trim_end().rsplit_once(PORT_MARKER) {
                     let base = format!("http://127.0.0.1:{}", port.trim_end_matches('.'));
                     return Ok(Self { child, _output: output, base });
                 }
@@ -93,11 +93,11 @@ impl Driver {
     /// # Errors
     /// Fails if `chromedriver` is missing or does not start.
     pub fn start() -> Result<Self> {
-        static SHARED: Mutex<Weak<Listening>> = Mutex::new(Weak::new());
+        static SHARED: Mutex<Weak<DriverProcess>> = Mutex::new(Weak::new());
         let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
         let process = match shared.upgrade() {
             Some(process) => process,
-            None => Arc::new(Listening::start()?),
+            None => Arc::new(DriverProcess::start()?),
         };
         *shared = Arc::downgrade(&process);
         Ok(Self::of(process))
@@ -108,10 +108,10 @@ impl Driver {
     /// # Errors
     /// Fails if `chromedriver` is missing or does not start.
     pub fn alone() -> Result<Self> {
-        Ok(Self::of(Arc::new(Listening::start()?)))
+        Ok(Self::of(Arc::new(DriverProcess::start()?)))
     }
 
-    fn of(process: Arc<Listening>) -> Self {
+    fn of(process: Arc<DriverProcess>) -> Self {
         let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
         let agent = config.timeout_global(Some(PATIENCE)).build().into();
         Self { process, agent, uses_shell: Path::new(HEADLESS_SHELL).is_file() }
@@ -192,12 +192,12 @@ impl Driver {
         let timeouts = json!({ "script": PATIENCE.as_millis() });
         let always = json!({ "goog:chromeOptions": options, "timeouts": timeouts });
         let wanted = json!({ "capabilities": { "alwaysMatch": always } });
-        let session = self.ask("/session", Some(&wanted))?;
+        let session = self.request("/session", Some(&wanted))?;
         let id = session["sessionId"].as_str().context("a session has an id")?;
         Ok(Window { driver: self, session: format!("/session/{id}") })
     }
 
-    fn ask(&self, path: &str, body: Option<&Value>) -> Result<Value> {
+    fn request(&self, path: &str, body: Option<&Value>) -> Result<Value> {
         let url = format!("{}{path}", self.process.base);
         let mut answer = match body {
             Some(body) => self.agent.post(url).send_json(body)?,
@@ -209,7 +209,7 @@ impl Driver {
     }
 }
 
-impl Drop for Listening {
+impl Drop for DriverProcess {
     fn drop(&mut self) {
         drop(self.child.kill());
         drop(self.child.wait());
@@ -224,8 +224,8 @@ pub struct Window<'d> {
 }
 
 impl Window<'_> {
-    fn ask(&self, path: &str, body: Option<&Value>) -> Result<Value> {
-        self.driver.ask(&format!("{}{path}", self.session), body)
+    fn request(&self, path: &str, body: Option<&Value>) -> Result<Value> {
+        self.driver.request(&format!("{}{path}", self.session), body)
     }
 
     /// Adds a virtual passkey authenticator whose user verification always succeeds.
@@ -237,7 +237,7 @@ impl Window<'_> {
             "protocol": "ctap2", "transport": "internal", "hasResidentKey": true, "hasUserVerification": true,
             "isUserConsenting": true, "isUserVerified": true,
         });
-        self.ask("/webauthn/authenticator", Some(&device)).map(drop)
+        self.request("/webauthn/authenticator", Some(&device)).map(drop)
     }
 
     /// Grants or denies a browser permission for this page.
@@ -247,7 +247,7 @@ impl Window<'_> {
     pub fn answers(&self, permission: &str, yes: bool) -> Result<()> {
         let state = if yes { "granted" } else { "denied" };
         let answer = json!({ "descriptor": { "name": permission }, "state": state });
-        self.ask("/permissions", Some(&answer)).map(drop)
+        self.request("/permissions", Some(&answer)).map(drop)
     }
 
     /// Navigates to a URL.
@@ -255,7 +255,7 @@ impl Window<'_> {
     /// # Errors
     /// See [`Window::run`].
     pub fn go(&self, url: &str) -> Result<()> {
-        self.ask("/url", Some(&json!({ "url": url }))).map(drop)
+        self.request("/url", Some(&json!({ "url": url }))).map(drop)
     }
 
     /// Reloads the page, and waits until it has loaded.
@@ -263,7 +263,7 @@ impl Window<'_> {
     /// # Errors
     /// See [`Window::run`].
     pub fn reload(&self) -> Result<()> {
-        self.ask("/refresh", Some(&json!({}))).map(drop)
+        self.request("/refresh", Some(&json!({}))).map(drop)
     }
 
     /// Directs later commands to the frame with the given index, or to the top-level page for
@@ -272,7 +272,7 @@ impl Window<'_> {
     /// # Errors
     /// See [`Window::run`].
     pub fn enter(&self, frame: Option<usize>) -> Result<()> {
-        self.ask("/frame", Some(&json!({ "id": frame }))).map(drop)
+        self.request("/frame", Some(&json!({ "id": frame }))).map(drop)
     }
 
     /// Runs JavaScript in the page, and returns its result.
@@ -280,7 +280,7 @@ impl Window<'_> {
     /// # Errors
     /// Fails if the browser returns an error or has exited.
     pub fn run(&self, script: &str) -> Result<Value> {
-        self.ask("/execute/sync", Some(&json!({ "script": script, "args": [] })))
+        self.request("/execute/sync", Some(&json!({ "script": script, "args": [] })))
     }
 
     /// Returns the page's visible text.
@@ -290,7 +290,7 @@ impl Window<'_> {
     pub fn text(&self) -> Result<String> {
         // A reloading page briefly has no body, or may unload before the script returns.
         match self.run("return document.body?.innerText") {
-            Err(error) if is_left(&error) => Ok(String::new()),
+            Err(error) if is_navigation_error(&error) => Ok(String::new()),
             text => Ok(text?.as_str().unwrap_or_default().to_owned()),
         }
     }
@@ -320,16 +320,16 @@ impl Window<'_> {
     /// # Errors
     /// Fails if no such button appears.
     pub fn press(&self, what: &str) -> Result<()> {
-        let what = quoted(what);
+        let what = xpath_string(what);
         let path = format!(
             "//button[normalize-space(.) = {what} or string-length({what}) > 1 and contains(normalize-space(.), {what})]"
         );
-        self.act("xpath", &path, |element| {
-            let aim = json!({ "script": AIM, "args": [{ ELEMENT: element }] });
-            self.ask("/execute/sync", Some(&aim))?;
-            let tapped = self.ask(&format!("/element/{element}/click"), Some(&json!({})));
+        self.with_element("xpath", &path, |element| {
+            let aim = json!({ "script": MARK_TARGET_SCRIPT, "args": [{ ELEMENT: element }] });
+            self.request("/execute/sync", Some(&aim))?;
+            let tapped = self.request(&format!("/element/{element}/click"), Some(&json!({})));
             // The check fails only while the page is navigating away, which counts as a hit.
-            let has_hit = self.run(HAS_HIT).map_or(true, |hit| hit != false);
+            let has_hit = self.run(CHECK_HIT_SCRIPT).map_or(true, |hit| hit != false);
             tapped.map(|_| has_hit)
         })
     }
@@ -339,17 +339,22 @@ impl Window<'_> {
     /// # Errors
     /// Fails if no such element appears.
     pub fn write(&self, selector: &str, text: &str) -> Result<()> {
-        self.act("css selector", selector, |element| {
+        self.with_element("css selector", selector, |element| {
             let typed = json!({ "text": text });
-            self.ask(&format!("/element/{element}/value"), Some(&typed)).map(|_| true)
+            self.request(&format!("/element/{element}/value"), Some(&typed)).map(|_| true)
         })
     }
 
     /// Performs an action on an element, retrying if the page has moved or replaced the element in
     /// the meantime.
-    fn act(&self, using: &str, what: &str, how: impl Fn(&str) -> Result<bool>) -> Result<()> {
+    fn with_element(
+        &self,
+        using: &str,
+        what: &str,
+        how: impl Fn(&str) -> Result<bool>,
+    ) -> Result<()> {
         let act = || match how(&self.find(using, what)?) {
-            Err(error) if is_gone(&error) => Ok(false),
+            Err(error) if is_stale_element(&error) => Ok(false),
             done => done,
         };
         self.until(act, what)
@@ -360,8 +365,8 @@ impl Window<'_> {
     /// # Errors
     /// See [`Window::run`].
     pub fn tab(&self) -> Result<[String; 2]> {
-        let before = self.ask("/window", None)?;
-        let opened = self.ask("/window/new", Some(&json!({ "type": "tab" })))?;
+        let before = self.request("/window", None)?;
+        let opened = self.request("/window/new", Some(&json!({ "type": "tab" })))?;
         let both =
             [&before, &opened["handle"]].map(|it| it.as_str().unwrap_or_default().to_owned());
         self.switch(&both[1])?;
@@ -373,7 +378,7 @@ impl Window<'_> {
     /// # Errors
     /// See [`Window::run`].
     pub fn switch(&self, tab: &str) -> Result<()> {
-        self.ask("/window", Some(&json!({ "handle": tab })))?;
+        self.request("/window", Some(&json!({ "handle": tab })))?;
         self.command("Page.bringToFront", &json!({}))
     }
 
@@ -382,7 +387,7 @@ impl Window<'_> {
     /// # Errors
     /// Fails if the browser rejects the command.
     pub fn command(&self, name: &str, parts: &Value) -> Result<()> {
-        self.ask("/goog/cdp/execute", Some(&json!({ "cmd": name, "params": parts }))).map(drop)
+        self.request("/goog/cdp/execute", Some(&json!({ "cmd": name, "params": parts }))).map(drop)
     }
 
     /// Saves a screenshot of the element that matches a CSS selector, or of the whole window.
@@ -396,7 +401,7 @@ impl Window<'_> {
             }
             None => "/screenshot".to_owned(),
         };
-        let taken = self.ask(&path, None)?;
+        let taken = self.request(&path, None)?;
         let png = BASE64.decode(taken.as_str().unwrap_or_default().as_bytes())?;
         fs::write(file, png).with_context(|| format!("cannot write {}", file.display()))
     }
@@ -406,7 +411,7 @@ impl Window<'_> {
         let mut found = None;
         self.until(
             || {
-                let all = self.ask("/elements", Some(&wanted))?;
+                let all = self.request("/elements", Some(&wanted))?;
                 found = all[0][ELEMENT].as_str().map(str::to_owned);
                 Ok(found.is_some())
             },
@@ -440,7 +445,7 @@ impl Drop for Window<'_> {
 }
 
 /// Returns whether an error means that the element was replaced, hidden or covered.
-fn is_gone(error: &anyhow::Error) -> bool {
+fn is_stale_element(error: &anyhow::Error) -> bool {
     let said = error.to_string();
     ["stale element", "element not interactable", "click intercepted"]
         .iter()
@@ -448,13 +453,13 @@ fn is_gone(error: &anyhow::Error) -> bool {
 }
 
 /// Returns whether an error means that the page navigated away during the command.
-fn is_left(error: &anyhow::Error) -> bool {
+fn is_navigation_error(error: &anyhow::Error) -> bool {
     let said = error.to_string();
     ["navigat", "unloaded", "execution context"].iter().any(|it| said.contains(it))
 }
 
 /// Quotes text as an XPath string expression.
-fn quoted(text: &str) -> String {
+fn xpath_string(text: &str) -> String {
     let parts: Vec<String> = text.split('\'').map(|part| format!("'{part}'")).collect();
     if parts.len() == 1 { parts.concat() } else { format!("concat({})", parts.join(", \"'\", ")) }
 }

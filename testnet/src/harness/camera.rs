@@ -10,7 +10,7 @@ use std::path::Path;
 /// Frame size of a cheap camera, in pixels.
 const SIZE: (usize, usize) = (640, 480);
 /// Number of frames for which each QR code is shown.
-const PICTURES: usize = 5;
+const FRAMES_PER_CODE: usize = 5;
 const DARK: u8 = 40;
 const LIGHT: u8 = 210;
 /// Neutral chroma value, also used as the brightness of a blank frame.
@@ -22,7 +22,7 @@ const GREY: u8 = 128;
 /// # Errors
 /// Fails if a code is too long, or the file cannot be written.
 pub fn film(path: &Path, codes: &[&str]) -> Result<()> {
-    let shots = codes.iter().map(|code| picture(code)).collect::<Result<Vec<_>>>()?;
+    let shots = codes.iter().map(|code| render_code(code)).collect::<Result<Vec<_>>>()?;
     write(path, shots)
 }
 
@@ -34,7 +34,7 @@ pub fn film_blurred(path: &Path, codes: &[&str]) -> Result<()> {
     let mut shots = Vec::new();
     for tilt in [-0.12, 0.05, 0.15] {
         for code in codes {
-            shots.push(degrade(&picture(code)?, tilt));
+            shots.push(degrade(&render_code(code)?, tilt));
         }
     }
     write(path, shots)
@@ -75,7 +75,7 @@ fn write(path: &Path, shots: Vec<Vec<u8>>) -> Result<()> {
     let wall = vec![GREY; width * height];
     let shots = if shots.is_empty() { vec![wall] } else { shots };
     for shot in &shots {
-        for _ in 0..PICTURES {
+        for _ in 0..FRAMES_PER_CODE {
             file.write_all(b"FRAME\n").with_context(failed)?;
             file.write_all(shot).with_context(failed)?;
             file.write_all(&vec![GREY; width * height / 2]).with_context(failed)?;
@@ -85,7 +85,7 @@ fn write(path: &Path, shots: Vec<Vec<u8>>) -> Result<()> {
 }
 
 /// Renders `text` as a QR code in a greyscale frame.
-fn picture(text: &str) -> Result<Vec<u8>> {
+fn render_code(text: &str) -> Result<Vec<u8>> {
     let code = QrCode::with_error_correction_level(text, EcLevel::L)
         .map_err(|error| anyhow!("no code for {} characters: {error}", text.len()))?;
     let (width, height) = SIZE;

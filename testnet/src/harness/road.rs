@@ -15,7 +15,7 @@ pub struct Road {
     /// Address on which the proxy listens.
     pub from: SocketAddr,
     /// The proxied sockets, or `None` while the proxy is closed.
-    on: Arc<Mutex<Option<Vec<TcpStream>>>>,
+    streams: Arc<Mutex<Option<Vec<TcpStream>>>>,
 }
 
 impl Road {
@@ -26,23 +26,23 @@ impl Road {
     pub fn new(to: SocketAddr) -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let road =
-            Self { to, from: listener.local_addr()?, on: Arc::new(Mutex::new(Some(vec![]))) };
+            Self { to, from: listener.local_addr()?, streams: Arc::new(Mutex::new(Some(vec![]))) };
         let served = road.clone();
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 // Ignore errors: the client sees them as a closed connection.
-                let _told = served.carry(&stream);
+                let _told = served.forward(&stream);
             }
         });
         Ok(road)
     }
 
-    fn held(&self) -> MutexGuard<'_, Option<Vec<TcpStream>>> {
-        self.on.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_streams(&self) -> MutexGuard<'_, Option<Vec<TcpStream>>> {
+        self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn carry(&self, near: &TcpStream) -> io::Result<()> {
-        if let Some(on) = &mut *self.held() {
+    fn forward(&self, near: &TcpStream) -> io::Result<()> {
+        if let Some(on) = &mut *self.lock_streams() {
             let far = TcpStream::connect(self.to)?;
             for (from, to) in [(near, &far), (&far, near)] {
                 let (mut from, mut to) = (from.try_clone()?, to.try_clone()?);
@@ -58,7 +58,7 @@ impl Road {
 
     /// Drops all proxied connections, and rejects new ones.
     pub fn close(&self) {
-        for stream in self.held().take().into_iter().flatten() {
+        for stream in self.lock_streams().take().into_iter().flatten() {
             // Ignore errors: the connection may already be closed.
             let _gone = stream.shutdown(Shutdown::Both);
         }
@@ -66,6 +66,6 @@ impl Road {
 
     /// Accepts connections again.
     pub fn reopen(&self) {
-        self.held().get_or_insert_default();
+        self.lock_streams().get_or_insert_default();
     }
 }

@@ -27,7 +27,7 @@ use hundi_journal::input::Input;
 use hundi_ledger::request::PaymentRequest;
 use insider::TwoFacedBank;
 use payee::{LateClaimer, RefuseThenSubmit};
-use payer::{Twist, TwistedPayer};
+use payer::{Deviation, FaultyPayer};
 use relay::{LiarInSync, Replayer, SelectiveRelay, SilentPayee, StaleCheckpoint, Withholder};
 use serde::{Deserialize, Serialize};
 
@@ -123,16 +123,16 @@ impl Kind {
     /// which is too expensive, and kinds that use a separate PRNG stream to keep recorded seeds
     /// reproducible.
     pub fn of_the_mix() -> impl Iterator<Item = Self> {
-        let apart = |kind: &Self| *kind == Self::Crowder || Self::JOINING.contains(kind);
+        let apart = |kind: &Self| *kind == Self::Crowder || Self::DRAWN_SEPARATELY.contains(kind);
         Self::ALL.into_iter().filter(move |kind| !apart(kind))
     }
 
     /// Kinds that are added to a random scenario from a separate PRNG stream.
-    pub(super) const JOINING: [Self; 2] = [Self::Sweeper, Self::Forker];
+    pub(super) const DRAWN_SEPARATELY: [Self; 2] = [Self::Sweeper, Self::Forker];
 }
 
 /// An adversary's strategy and state.
-pub(super) enum Mind {
+pub(super) enum Behaviour {
     DoubleSpender(Box<DoubleSpender>),
     ClonedPhone(ClonedPhone),
     RestoredBackup(RestoredBackup),
@@ -144,7 +144,7 @@ pub(super) enum Mind {
     SelectiveRelay(SelectiveRelay),
     SilentPayee(SilentPayee),
     Replayer(Replayer),
-    TwistedPayer(TwistedPayer),
+    FaultyPayer(FaultyPayer),
     TwoFacedBank(Box<TwoFacedBank>),
     Colluder(Colluder),
     LateClaimer(LateClaimer),
@@ -154,7 +154,7 @@ pub(super) enum Mind {
     Crowder(Crowder),
 }
 
-impl Mind {
+impl Behaviour {
     pub(super) fn new(kind: Kind) -> Self {
         match kind {
             Kind::DoubleSpender => Self::DoubleSpender(Box::default()),
@@ -168,11 +168,11 @@ impl Mind {
             Kind::SelectiveRelay => Self::SelectiveRelay(SelectiveRelay),
             Kind::SilentPayee => Self::SilentPayee(SilentPayee),
             Kind::Replayer => Self::Replayer(Replayer::default()),
-            Kind::Backdater => Self::twisted(Twist::Backdates),
-            Kind::FalseTotal => Self::twisted(Twist::FalseTotal),
-            Kind::NeighbourBreaker => Self::twisted(Twist::BreaksNeighbours),
-            Kind::WrongKey => Self::twisted(Twist::WrongKey),
-            Kind::LongBranch => Self::twisted(Twist::LongBranch),
+            Kind::Backdater => Self::faulty_payer(Deviation::Backdates),
+            Kind::FalseTotal => Self::faulty_payer(Deviation::FalseTotal),
+            Kind::NeighbourBreaker => Self::faulty_payer(Deviation::BreaksNeighbours),
+            Kind::WrongKey => Self::faulty_payer(Deviation::WrongKey),
+            Kind::LongBranch => Self::faulty_payer(Deviation::LongBranch),
             Kind::TwoFacedBank => Self::TwoFacedBank(Box::default()),
             Kind::RefundLaunderer => Self::Colluder(Colluder::new(true)),
             Kind::Colluder => Self::Colluder(Colluder::new(false)),
@@ -184,27 +184,27 @@ impl Mind {
         }
     }
 
-    fn twisted(twist: Twist) -> Self {
-        Self::TwistedPayer(TwistedPayer::new(twist))
+    fn faulty_payer(twist: Deviation) -> Self {
+        Self::FaultyPayer(FaultyPayer::new(twist))
     }
 
     /// Runs the adversary's timer action. Returns the milliseconds until the next tick, or `None`
     /// to stop.
-    fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         match self {
-            Self::DoubleSpender(mind) => mind.moment(world, me),
-            Self::ClonedPhone(mind) => mind.moment(world, me),
-            Self::RestoredBackup(mind) => mind.moment(world, me),
-            Self::Flooder(mind) => mind.moment(world, me),
-            Self::CertifiedFlooder(mind) => mind.moment(world, me),
-            Self::Replayer(mind) => mind.moment(world, me),
-            Self::TwistedPayer(mind) => mind.moment(world, me),
-            Self::TwoFacedBank(mind) => mind.moment(world, me),
-            Self::Colluder(mind) => mind.moment(world, me),
-            Self::RefuseThenSubmit(mind) => mind.moment(world, me),
-            Self::Sweeper(mind) => mind.moment(world, me),
-            Self::Forker(mind) => mind.moment(world, me),
-            Self::Crowder(mind) => mind.moment(world, me),
+            Self::DoubleSpender(mind) => mind.tick(world, me),
+            Self::ClonedPhone(mind) => mind.tick(world, me),
+            Self::RestoredBackup(mind) => mind.tick(world, me),
+            Self::Flooder(mind) => mind.tick(world, me),
+            Self::CertifiedFlooder(mind) => mind.tick(world, me),
+            Self::Replayer(mind) => mind.tick(world, me),
+            Self::FaultyPayer(mind) => mind.tick(world, me),
+            Self::TwoFacedBank(mind) => mind.tick(world, me),
+            Self::Colluder(mind) => mind.tick(world, me),
+            Self::RefuseThenSubmit(mind) => mind.tick(world, me),
+            Self::Sweeper(mind) => mind.tick(world, me),
+            Self::Forker(mind) => mind.tick(world, me),
+            Self::Crowder(mind) => mind.tick(world, me),
             Self::LateClaimer(_)
             | Self::Withholder(_)
             | Self::StaleCheckpoint(_)
@@ -219,7 +219,7 @@ impl Mind {
         match self {
             Self::DoubleSpender(mind) => mind.link_up(world, me, link),
             Self::CertifiedFlooder(mind) => mind.link_up(world, me, link),
-            Self::TwistedPayer(mind) => mind.link_up(world, me, link),
+            Self::FaultyPayer(mind) => mind.link_up(world, me, link),
             Self::TwoFacedBank(mind) => mind.link_up(world, me, link),
             Self::Colluder(mind) => mind.link_up(world, me, link),
             Self::Sweeper(mind) => mind.link_up(world, me),
@@ -229,31 +229,31 @@ impl Mind {
     }
 
     /// Returns the frames to transmit in place of an outgoing frame.
-    fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    fn rewrite_frame(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         match self {
-            Self::Withholder(mind) => mind.sends(world, me, bytes),
-            Self::StaleCheckpoint(mind) => mind.sends(world, me, bytes),
-            Self::LiarInSync(mind) => mind.sends(world, me, bytes),
-            Self::SelectiveRelay(mind) => mind.sends(world, bytes),
-            Self::SilentPayee(mind) => mind.sends(world, bytes),
-            Self::Replayer(mind) => mind.sends(bytes),
-            Self::LateClaimer(mind) => mind.sends(world, me, bytes),
-            Self::Sweeper(mind) => mind.sends(world, me, bytes),
+            Self::Withholder(mind) => mind.rewrite_frame(world, me, bytes),
+            Self::StaleCheckpoint(mind) => mind.rewrite_frame(world, me, bytes),
+            Self::LiarInSync(mind) => mind.rewrite_frame(world, me, bytes),
+            Self::SelectiveRelay(mind) => mind.rewrite_frame(world, bytes),
+            Self::SilentPayee(mind) => mind.rewrite_frame(world, bytes),
+            Self::Replayer(mind) => mind.rewrite_frame(bytes),
+            Self::LateClaimer(mind) => mind.rewrite_frame(world, me, bytes),
+            Self::Sweeper(mind) => mind.rewrite_frame(world, me, bytes),
             _ => vec![bytes],
         }
     }
 
     /// Returns the items that the adversary withholds in order to submit them to its bank late.
-    fn kept_back(&mut self) -> Option<&mut Vec<Vec<u8>>> {
+    fn withheld_items(&mut self) -> Option<&mut Vec<Vec<u8>>> {
         match self {
-            Self::Colluder(mind) => Some(mind.kept_back()),
-            Self::LateClaimer(mind) => Some(mind.kept_back()),
+            Self::Colluder(mind) => Some(mind.withheld_items()),
+            Self::LateClaimer(mind) => Some(mind.withheld_items()),
             _ => None,
         }
     }
 
     /// Handles a payment request. Returns `false` to let the node's engine pay it normally.
-    fn request(
+    fn handle_request(
         &mut self,
         world: &mut World,
         me: u32,
@@ -261,10 +261,10 @@ impl Mind {
         request: &PaymentRequest,
     ) -> bool {
         match self {
-            Self::DoubleSpender(mind) => mind.request(world, me, payee, request),
-            Self::TwistedPayer(mind) => mind.request(world, me, payee, request),
-            Self::Colluder(mind) => mind.request(world, me, payee, request),
-            Self::Sweeper(mind) => mind.request(world, me, payee, request),
+            Self::DoubleSpender(mind) => mind.handle_request(world, me, payee, request),
+            Self::FaultyPayer(mind) => mind.handle_request(world, me, payee, request),
+            Self::Colluder(mind) => mind.handle_request(world, me, payee, request),
+            Self::Sweeper(mind) => mind.handle_request(world, me, payee, request),
             Self::Flooder(_) | Self::CertifiedFlooder(_) => true,
             _ => false,
         }
@@ -274,72 +274,79 @@ impl Mind {
 impl World {
     /// Runs a hook on the node's adversary behaviour. Returns `otherwise` if the node is honest or
     /// the fault phase (storm) is over.
-    fn think<T>(
+    fn with_behaviour<T>(
         &mut self,
         node: u32,
         otherwise: T,
-        thought: impl FnOnce(&mut Mind, &mut World) -> T,
+        hook: impl FnOnce(&mut Behaviour, &mut World) -> T,
     ) -> T {
         let stormy = self.is_stormy();
-        let Some(mut mind) = self.node(node).mind.take_if(|_| stormy) else { return otherwise };
+        let Some(mut mind) = self.node(node).behaviour.take_if(|_| stormy) else {
+            return otherwise;
+        };
         let done = (self.counters.frames, self.counters.crashes);
-        let outcome = thought(&mut mind, self);
-        self.node(node).mind = Some(mind);
+        let outcome = hook(&mut mind, self);
+        self.node(node).behaviour = Some(mind);
         if done != (self.counters.frames, self.counters.crashes) {
-            self.note_act(node);
+            self.record_attack(node);
         }
         outcome
     }
 
     /// Submits a random half of the items that adversaries withheld to their banks, which accept
     /// items from anybody. Called before and after the claim deadline.
-    pub(super) fn claim_what_was_kept_back(&mut self) {
+    pub(super) fn submit_withheld_items(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             let at = &mut self.nodes[node as usize];
-            let kept = at.mind.as_mut().and_then(Mind::kept_back);
-            let (Some(kept), Some(dice)) = (kept, self.schemes.get_mut(&node)) else { continue };
+            let kept = at.behaviour.as_mut().and_then(Behaviour::withheld_items);
+            let (Some(kept), Some(dice)) = (kept, self.adversary_rngs.get_mut(&node)) else {
+                continue;
+            };
             let (items, rest) = std::mem::take(kept).into_iter().partition(|_| dice.percent(50));
             *kept = rest;
             let bank = node % u32::from(self.scenario.banks);
-            self.ask_bank(bank, Input::Submit { items });
+            self.send_to_bank(bank, Input::Submit { items });
         }
     }
 
-    pub(super) fn scheme(&mut self, node: u32) {
-        let next = self.think(node, None, |mind, world| mind.moment(world, node));
+    pub(super) fn tick_adversary(&mut self, node: u32) {
+        let next = self.with_behaviour(node, None, |mind, world| mind.tick(world, node));
         if let Some(wait_ms) = next {
             self.schedule.after(wait_ms, Event::Scheme { node });
         }
     }
 
-    pub(super) fn scheme_on_link(&mut self, node: u32, link: u64) {
-        self.think(node, (), |mind, world| mind.link_up(world, node, link));
+    pub(super) fn adversary_link_up(&mut self, node: u32, link: u64) {
+        self.with_behaviour(node, (), |mind, world| mind.link_up(world, node, link));
     }
 
-    pub(super) fn scheme_on_sending(&mut self, node: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn adversary_rewrite_frame(&mut self, node: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         if self.node(node).is_honest() {
             return vec![bytes];
         }
         let meant = bytes.clone();
-        let sent = self.think(node, Vec::new(), |mind, world| mind.sends(world, node, bytes));
+        let sent = self
+            .with_behaviour(node, Vec::new(), |mind, world| mind.rewrite_frame(world, node, bytes));
         if self.is_stormy() && sent != [meant] {
-            self.note_act(node);
+            self.record_attack(node);
         }
         sent
     }
 
-    fn note_act(&mut self, node: u32) {
-        if let Some(kind) = self.node(node).scheme {
-            self.coverage.note_act(kind);
+    fn record_attack(&mut self, node: u32) {
+        if let Some(kind) = self.node(node).adversary {
+            self.coverage.record_attack(kind);
         }
     }
 
-    pub(super) fn scheme_on_request(
+    pub(super) fn adversary_handle_request(
         &mut self,
         payer: u32,
         payee: u32,
         request: &PaymentRequest,
     ) -> bool {
-        self.think(payer, false, |mind, world| mind.request(world, payer, payee, request))
+        self.with_behaviour(payer, false, |mind, world| {
+            mind.handle_request(world, payer, payee, request)
+        })
     }
 }

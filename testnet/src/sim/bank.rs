@@ -5,9 +5,9 @@
 use super::device::SharedVerifier;
 use super::disk::Image;
 use super::identity::{START, bank};
-use super::news::Sent;
-use super::random::{Dice, Purpose};
-use super::restore::File;
+use super::news::SentNotice;
+use super::random::{Prng, Purpose};
+use super::restore::OperationsFile;
 use super::trace::Trace;
 use super::witness;
 use anyhow::{Context, Result};
@@ -41,11 +41,11 @@ pub(super) struct Journal {
     pub(super) events: Vec<Event>,
     records: BTreeMap<Key, Vec<u8>>,
     /// Each payee's position in its payment notifications.
-    pub(super) told: BTreeMap<PublicKey, Cursor>,
+    pub(super) notice_cursors: BTreeMap<PublicKey, Cursor>,
 }
 
 /// Events that have just become durable, with the outputs that may now be released.
-pub(super) struct Told {
+pub(super) struct Committed {
     pub(super) events: Vec<Event>,
     pub(super) records: Vec<Vec<u8>>,
     pub(super) notifications: Vec<Notification>,
@@ -53,7 +53,7 @@ pub(super) struct Told {
 }
 
 /// A bank's process and storage, with the state of its simulated operator.
-pub(super) struct Host {
+pub(super) struct BankHost {
     pub(super) number: BankNumber,
     network: Network,
     keys: Keys,
@@ -63,12 +63,12 @@ pub(super) struct Host {
     pub(super) pending: VecDeque<Unit>,
     /// The last unacknowledged notification to each payee, with the link's count of notifications
     /// at that point.
-    pub(super) sent: BTreeMap<PublicKey, (u64, Sent)>,
+    pub(super) unacknowledged: BTreeMap<PublicKey, (u64, SentNotice)>,
     pub(super) life: u32,
-    entropy: Dice,
+    entropy: Prng,
     verifier: SharedVerifier,
     /// The operator's backup: the journal, and the disk of the gateway node that hosts it.
-    pub(super) copy: Option<(Journal, Image)>,
+    pub(super) backup: Option<(Journal, Image)>,
     /// The up-to-date journal that a backup replaced, if the operator will find it again.
     pub(super) newer: Option<Journal>,
     /// When an operator last resumed the bank or rebuilt its journal, in Unix seconds.
@@ -76,17 +76,17 @@ pub(super) struct Host {
     /// Whether an operator's visit is scheduled.
     pub(super) operator_called: bool,
     /// PRNG for the operator's decisions.
-    pub(super) operator: Dice,
+    pub(super) operator_rng: Prng,
     /// The operations file, if the bank keeps one.
-    pub(super) file: Option<File>,
+    pub(super) file: Option<OperationsFile>,
     /// PRNG for cash deposits.
-    pub(super) cash: Dice,
+    pub(super) cash_rng: Prng,
     /// Seconds by which the clock is ahead. The gateway distrusts such a clock, and dates events
     /// with the correct time.
     pub(super) clock_ahead_s: u64,
 }
 
-impl Host {
+impl BankHost {
     pub(super) fn new(
         seed: u64,
         number: BankNumber,
@@ -94,7 +94,7 @@ impl Host {
         verifier: SharedVerifier,
     ) -> Self {
         let keys = bank(seed, number).keys();
-        let entropy = Dice::new(seed, Purpose::Entropy((1 << 24) + u32::from(number.0)));
+        let entropy = Prng::new(seed, Purpose::Entropy((1 << 24) + u32::from(number.0)));
         Self {
             number,
             network,
@@ -102,23 +102,23 @@ impl Host {
             bank: None,
             journal: Journal::default(),
             pending: VecDeque::new(),
-            sent: BTreeMap::new(),
+            unacknowledged: BTreeMap::new(),
             life: 0,
             entropy,
             verifier,
-            copy: None,
+            backup: None,
             newer: None,
             resumed_at: None,
             operator_called: false,
-            operator: Dice::new(seed, Purpose::Operator(number.0.into())),
+            operator_rng: Prng::new(seed, Purpose::Operator(number.0.into())),
             file: None,
             clock_ahead_s: 0,
-            cash: Dice::new(seed, Purpose::Cash(number.0.into())),
+            cash_rng: Prng::new(seed, Purpose::Cash(number.0.into())),
         }
     }
 
     /// Starts a second instance of the bank from a copy of its durable journal and its keys.
-    pub(super) fn twin(&self, seed: u64, entropy: Dice) -> Option<Self> {
+    pub(super) fn twin(&self, seed: u64, entropy: Prng) -> Option<Self> {
         let mut twin =
             Self::new(seed, self.number, self.network.clone(), Rc::clone(&self.verifier));
         twin.entropy = entropy;
@@ -135,8 +135,8 @@ impl Host {
     }
 
     /// Replaces the journal while the process is down, and returns the old one.
-    pub(super) fn replace_books(&mut self, books: Journal) -> Journal {
-        self.sent.clear();
+    pub(super) fn replace_journal(&mut self, books: Journal) -> Journal {
+        self.unacknowledged.clear();
         mem::replace(&mut self.journal, books)
     }
 
@@ -192,7 +192,7 @@ impl Host {
         &mut self,
         now_ms: u64,
         items: &[Vec<u8>],
-        file: &File,
+        file: &OperationsFile,
         trace: &mut Trace,
     ) {
         let (now, entropy) = (self.time(now_ms), self.entropy.bytes());
@@ -205,7 +205,7 @@ impl Host {
 
     /// Queues one unit of work as a pending write.
     fn store(&mut self, now: u64, outputs: Outputs, answers: Vec<Answer>, trace: &mut Trace) {
-        trace.take(&outputs);
+        trace.hash_value(&outputs);
         let outcomes = witness::outcomes(&outputs, now);
         let events = outputs.events.len();
         self.journal.events.extend(outputs.events);
@@ -219,9 +219,9 @@ impl Host {
     }
 
     /// Makes all pending writes durable, and returns their events and outputs.
-    pub(super) fn sync(&mut self) -> Told {
+    pub(super) fn sync(&mut self) -> Committed {
         let from = self.journal.events.len() - self.pending_events();
-        let mut told = Told {
+        let mut told = Committed {
             events: self.journal.events[from..].to_vec(),
             records: Vec::new(),
             notifications: Vec::new(),
@@ -229,7 +229,7 @@ impl Host {
         };
         for unit in std::mem::take(&mut self.pending) {
             for record in &unit.records {
-                self.journal.keep(&self.network, record);
+                self.journal.insert_record(&self.network, record);
             }
             told.records.extend(unit.records);
             told.notifications.extend(unit.notifications);
@@ -240,7 +240,7 @@ impl Host {
 
     /// Simulates a power cut that loses all but the first `kept` pending writes. Returns those that
     /// survive, because the restarted bank will act on them.
-    pub(super) fn crash(&mut self, kept: usize) -> Told {
+    pub(super) fn crash(&mut self, kept: usize) -> Committed {
         self.bank = None;
         while self.pending.len() > kept {
             let Some(unit) = self.pending.pop_back() else { break };
@@ -294,7 +294,7 @@ impl Journal {
         self.records.get(key).cloned()
     }
 
-    fn keep(&mut self, network: &Network, record: &[u8]) {
+    fn insert_record(&mut self, network: &Network, record: &[u8]) {
         if let Ok(item) = Item::decode(&network.id(), record) {
             self.records.insert(Key::of(&item), record.to_vec());
         }

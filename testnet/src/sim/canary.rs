@@ -88,7 +88,7 @@ impl Bug {
     }
 
     /// Returns a journal event as the checkers see it with this bug injected.
-    pub(super) fn bend(self, event: &Event) -> Event {
+    pub(super) fn corrupt_event(self, event: &Event) -> Event {
         let mut bent = event.clone();
         match (self, &mut bent.change) {
             (Self::PaysAboveLimit, Change::GrantIssued { grant, .. }) => {
@@ -119,7 +119,7 @@ impl Bug {
 
     /// Injects this bug into a bank's response. `again` is set if the bank has already responded
     /// about the entry.
-    pub(super) fn bend_answer(self, answer: &mut Answer, again: bool) {
+    pub(super) fn corrupt_answer(self, answer: &mut Answer, again: bool) {
         let settled = answer.outcome == Some(Outcome::Settled as u8);
         if self == Self::ChangesAnswers && again && settled {
             (answer.outcome, answer.amount) = (Some(Outcome::RejectedLate as u8), 0);
@@ -129,27 +129,27 @@ impl Bug {
 
 impl World {
     /// Whether the injected bug drops `item` on its way to node `to`.
-    pub(super) fn is_swallowed(&self, to: u32, item: &[u8]) -> bool {
+    pub(super) fn is_dropped_by_canary(&self, to: u32, item: &[u8]) -> bool {
         let Some(bug) = self.canary else { return false };
         let half = to.is_multiple_of(2);
         match (bug, Item::decode(&self.network.id(), item)) {
             (Bug::LosesProofs, Ok(Item::Proof(_))) => true,
             (Bug::LosesProofs, Ok(Item::Entry(entry))) => {
-                half && !self.is_safe(&entry.header().author)
+                half && !self.is_honest_key(&entry.header().author)
             }
             (Bug::LosesCheckpoints, Ok(Item::Checkpoint(_))) => half,
-            (Bug::HidesPayments, Ok(Item::Entry(entry))) => self.pays(&entry.id(), to),
+            (Bug::HidesPayments, Ok(Item::Entry(entry))) => self.is_payee_of(&entry.id(), to),
             _ => false,
         }
     }
 
     /// Whether the injected bug stops a gateway from submitting `item` to its bank.
-    pub(super) fn is_withheld(&self, item: &[u8]) -> bool {
+    pub(super) fn is_withheld_by_canary(&self, item: &[u8]) -> bool {
         let Some(bug) = self.canary else { return false };
         match (bug, Item::decode(&self.network.id(), item)) {
             (Bug::LosesPayments, Ok(Item::Entry(entry))) => entry.id().0[0].is_multiple_of(4),
             (Bug::LosesPaymentsOfCheats, Ok(Item::Entry(entry))) => {
-                !self.is_safe(&entry.header().author)
+                !self.is_honest_key(&entry.header().author)
             }
             _ => false,
         }

@@ -12,7 +12,7 @@ mod step;
 pub(super) use inspect::INSPECT_MS;
 
 use super::world::World;
-use contact::{Contacts, Knowledge};
+use contact::{BankEvidence, Contacts};
 use hundi_journal::audit::Auditor;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, Serial};
 use hundi_ledger::record::checkpoint::Outcome;
@@ -34,7 +34,7 @@ pub(super) struct ObservedPayment {
     /// Whether the payee signed a refusal.
     pub(super) refused: bool,
     /// `true` for a payment, `false` for a refund.
-    pub(super) pays: bool,
+    pub(super) is_payment: bool,
     /// Serial number of the spending grant that the payment draws on.
     pub(super) serial: Serial,
     /// When the payee's wallet reported acceptance, in milliseconds since the run began.
@@ -42,7 +42,7 @@ pub(super) struct ObservedPayment {
 }
 
 /// The checkers' view of one bank, derived from its durable journal events.
-pub(super) struct Books {
+pub(super) struct ObservedJournal {
     pub(super) auditor: Auditor,
     pub(super) outcomes: BTreeMap<Hash, Outcome>,
     /// Entries that were ever settled, including those later returned after a payee's refusal.
@@ -52,13 +52,13 @@ pub(super) struct Books {
     /// IDs of all spending grants issued.
     pub(super) grants: BTreeSet<Hash>,
     pub(super) losses: Losses,
-    pub(super) knowledge: Knowledge,
+    pub(super) knowledge: BankEvidence,
     pub(super) findings: usize,
     /// References of operations that are in the bank's operations file but not in its journal.
-    pub(super) lacking: BTreeSet<[u8; 16]>,
+    pub(super) missing_operations: BTreeSet<[u8; 16]>,
 }
 
-impl Books {
+impl ObservedJournal {
     pub(super) fn new(network: NetworkId, bank: BankNumber) -> Self {
         Self {
             auditor: Auditor::new(network, bank),
@@ -67,18 +67,18 @@ impl Books {
             received: BTreeMap::new(),
             grants: BTreeSet::new(),
             losses: Losses::default(),
-            knowledge: Knowledge::default(),
+            knowledge: BankEvidence::default(),
             findings: 0,
-            lacking: BTreeSet::new(),
+            missing_operations: BTreeSet::new(),
         }
     }
 }
 
 /// Global knowledge that the checkers have and no node does.
 #[derive(Default)]
-pub(super) struct Truth {
+pub(super) struct GroundTruth {
     pub(super) payments: BTreeMap<Hash, ObservedPayment>,
-    pub(super) books: Vec<Books>,
+    pub(super) books: Vec<ObservedJournal>,
     /// The node that owns each key. A cloned key maps to its original node.
     pub(super) owners: BTreeMap<AuthorId, u32>,
     /// Keys of adversaries, and of phones that were copied with their keys.
@@ -87,9 +87,9 @@ pub(super) struct Truth {
     /// or their journal and keys were stolen.
     pub(super) contradicting: BTreeSet<BankNumber>,
     /// Banks whose keys were stolen. Their signed outcomes may be absent from the real journal.
-    pub(super) two_faced: BTreeSet<BankNumber>,
+    pub(super) compromised: BTreeSet<BankNumber>,
     /// Entries whose outcome was lost when a journal was replaced by an older or newer copy.
-    pub(super) taken_back: BTreeSet<Hash>,
+    pub(super) rolled_back: BTreeSet<Hash>,
     /// Completed syncs between phones and banks.
     pub(super) contacts: Contacts,
     /// Every spending grant that any bank has durably issued, including those lost in a restore.
@@ -99,18 +99,18 @@ pub(super) struct Truth {
 impl World {
     /// Whether replacing the journal lost the entry's outcome, or lost a grant of its author, which
     /// is then unfunded.
-    pub(super) fn is_taken_back(&self, author: &AuthorId, id: &Hash) -> bool {
+    pub(super) fn is_rolled_back(&self, author: &AuthorId, id: &Hash) -> bool {
         let Some(at) = self.hosts.iter().position(|host| host.number == author.bank) else {
             return false;
         };
         let books = &self.truth.books[at];
         let issued = self.truth.grants.range((*author, Hash([0; 32]))..=(*author, Hash([255; 32])));
-        self.truth.taken_back.contains(id)
+        self.truth.rolled_back.contains(id)
             || issued.into_iter().any(|(_, grant)| !books.grants.contains(grant))
     }
 
     /// Whether the key is held only by an honest device.
-    pub(super) fn is_safe(&self, author: &AuthorId) -> bool {
+    pub(super) fn is_honest_key(&self, author: &AuthorId) -> bool {
         let owner = self.truth.owners.get(author);
         owner.is_some_and(|owner| self.nodes[*owner as usize].is_honest())
             && !self.truth.unsafe_keys.contains(author)

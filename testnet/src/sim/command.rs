@@ -3,7 +3,7 @@
 
 use super::canary::Bug;
 use super::coverage::{Case, Coverage};
-use super::many::{in_order, seed_of};
+use super::many::{run_seeds_in_order, seed_of};
 use super::replay::{record, replay};
 use super::report::Counters;
 use super::scenario::{Fixed, Scenario};
@@ -85,14 +85,14 @@ impl SimArgs {
         self.seed_of.as_deref().map_or(self.seed, seed_of)
     }
 
-    fn fixed(&self) -> Result<Fixed> {
-        let parts = self.scenario.as_ref().map(|text| parts(text)).transpose()?;
+    fn overrides(&self) -> Result<Fixed> {
+        let parts = self.scenario.as_ref().map(|text| read_scenario_json(text)).transpose()?;
         let (nodes, gateways, hours) = (self.nodes, self.gateways, self.hours);
         Ok(Fixed { nodes, gateways, hours, parts })
     }
 }
 
-fn parts(text: &str) -> Result<Value> {
+fn read_scenario_json(text: &str) -> Result<Value> {
     if text.trim_start().starts_with('{') {
         return serde_json::from_str(text).context("the scenario is not JSON");
     }
@@ -131,19 +131,19 @@ pub enum SimError {
 /// # Errors
 /// See [`SimError`]. Invariant violations are reported in the [`Outcome`] instead.
 pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
-    let fixed = args.fixed().map_err(SimError::Usage)?;
+    let fixed = args.overrides().map_err(SimError::Usage)?;
     let mut outcome = Outcome::default();
     let first = args.first_seed();
-    let live = |seed| {
+    let run_seed = |seed| {
         let scenario = Scenario::of(seed, &fixed).map_err(SimError::Usage)?;
         let from = thread_ns();
-        let made = made(args, seed, &scenario).map_err(SimError::Failed)?;
+        let made = run_or_record(args, seed, &scenario).map_err(SimError::Failed)?;
         Ok((made, thread_ns().saturating_sub(from)))
     };
-    in_order(first..first.saturating_add(args.runs), args.jobs, live, |lived| {
+    run_seeds_in_order(first..first.saturating_add(args.runs), args.jobs, run_seed, |lived| {
         check_interrupted().map_err(|_| SimError::Interrupted)?;
         let (made, cpu_ns) = lived?;
-        progress(&made, cpu_ns);
+        print_progress(&made, cpu_ns);
         let failed = made.violation.is_some().then(|| made.clone());
         outcome.add(&made, cpu_ns);
         if let Some(failed) = failed {
@@ -159,7 +159,7 @@ pub fn sim(args: &SimArgs) -> Result<Outcome, SimError> {
     Ok(outcome)
 }
 
-fn made(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<Run> {
+fn run_or_record(args: &SimArgs, seed: u64, scenario: &Scenario) -> Result<Run> {
     let Some(file) = &args.record else { return run(seed, scenario, args.canary()) };
     let (run, text) = record(seed, scenario, args.canary())?;
     std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))?;
@@ -186,7 +186,7 @@ pub fn follow(args: &SimArgs) -> Option<Result<(Value, bool), SimError>> {
     }))
 }
 
-fn progress(run: &Run, cpu_ns: u64) {
+fn print_progress(run: &Run, cpu_ns: u64) {
     let Run { seed, scenario, counters, .. } = run;
     let verdict = run.violation.as_ref().map_or("ok".into(), |violation| violation.to_string());
     eprintln!(
@@ -242,7 +242,7 @@ impl Outcome {
         let failures: Vec<Value> = self.failed.iter().map(|run| {
             json!({ "seed": run.seed, "violation": run.violation, "reproduce": reproduce(run) })
         }).collect();
-        let missing: Vec<String> = self.coverage.missing().iter().map(name).collect();
+        let missing: Vec<String> = self.coverage.missing().iter().map(case_name).collect();
         json!({
             "runs": self.runs,
             "failed": self.failed.len(),
@@ -281,7 +281,7 @@ impl fmt::Display for Outcome {
 }
 
 /// Formats a coverage case as `fault x adversary x state`.
-fn name((fault, adversary, state): &Case) -> String {
+fn case_name((fault, adversary, state): &Case) -> String {
     let word = |value: Value| value.as_str().unwrap_or_default().to_owned();
     let adversary = adversary.map_or("honest".into(), |it| word(json!(it)));
     format!("{} x {adversary} x {}", word(json!(fault)), word(json!(state)))

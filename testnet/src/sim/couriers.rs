@@ -3,8 +3,8 @@
 //! the bank receives data only through couriers.
 
 use super::identity::START;
-use super::people::Wish;
-use super::random::{Dice, Purpose};
+use super::people::PendingCommand;
+use super::random::{Prng, Purpose};
 use super::scenario::{Fixed, Scenario};
 use super::ways::Village;
 use super::world::World;
@@ -26,7 +26,7 @@ pub(super) const BOX: u32 = 1;
 const SHOP_ONE_IN: usize = 6;
 /// Maximum purchases per person and day, and maximum other wallet uses.
 const PURCHASES_MAX: u64 = 8;
-const LOOKS_MAX: u64 = 3;
+const WALLET_OPENS_MAX: u64 = 3;
 /// Share of days on which a courier stays at home, and of trips on which the courier forgets to
 /// open the wallet in town.
 const AT_HOME_PERCENT: u64 = 20;
@@ -61,10 +61,10 @@ pub struct Days {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Deed {
+enum Activity {
     Power(bool),
-    Looks(u32),
-    Sleeps(u32),
+    OpensWallet(u32),
+    ClosesWallet(u32),
     Buys {
         payer: u32,
         shop: u32,
@@ -79,10 +79,10 @@ enum Deed {
 
 struct Experiment {
     world: World,
-    dice: Dice,
-    plan: BTreeSet<(u64, Deed)>,
+    dice: Prng,
+    plan: BTreeSet<(u64, Activity)>,
     /// When each browser wallet will be closed.
-    awake: BTreeMap<u32, u64>,
+    open_until_ms: BTreeMap<u32, u64>,
     travelling: BTreeSet<u32>,
     /// Items that each courier carries to the bank. `answers` holds the responses that they carry
     /// back.
@@ -102,16 +102,16 @@ pub fn run(seed: u64, setting: &Setting) -> Result<Days> {
     });
     let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
     let mut experiment = Experiment {
-        world: World::staged(seed, &scenario)?,
-        dice: Dice::new(seed, Purpose::Graph),
+        world: World::scripted(seed, &scenario)?,
+        dice: Prng::new(seed, Purpose::Graph),
         plan: BTreeSet::new(),
-        awake: BTreeMap::new(),
+        open_until_ms: BTreeMap::new(),
         travelling: BTreeSet::new(),
         parcels: BTreeMap::new(),
         answers: BTreeMap::new(),
     };
     let people: Vec<u32> = experiment.world.phones().filter(|node| *node != BOX).collect();
-    people.iter().for_each(|page| experiment.switch(*page, false));
+    people.iter().for_each(|page| experiment.set_power(*page, false));
     for day in 0..setting.days + DAYS_AFTER {
         experiment.plan_day(day * DAY_MS, &people, setting.couriers as usize);
     }
@@ -120,12 +120,12 @@ pub fn run(seed: u64, setting: &Setting) -> Result<Days> {
         experiment.world.run_until(at_ms.max(experiment.world.now_ms()));
         let is_purchase = experiment.act(deed)?;
         wanted += u64::from(is_purchase && at_ms < counted_ms);
-        experiment.world.still_holds()?;
+        experiment.world.ensure_no_violation()?;
     }
-    let facts = experiment.world.facts();
+    let facts = experiment.world.take_audit_trace();
     experiment.world.audit(&facts);
-    experiment.world.still_holds()?;
-    Ok(Days { wanted, ..experiment.waits(counted_ms) })
+    experiment.world.ensure_no_violation()?;
+    Ok(Days { wanted, ..experiment.settlement_delays(counted_ms) })
 }
 
 impl Experiment {
@@ -133,47 +133,53 @@ impl Experiment {
     /// that adding couriers changes nothing else in a seed's schedule.
     fn plan_day(&mut self, from_ms: u64, people: &[u32], couriers: usize) {
         let Self { dice, plan, .. } = self;
-        let hour = |dice: &mut Dice, from, to| from_ms + dice.between(from * HOUR_MS, to * HOUR_MS);
+        let hour = |dice: &mut Prng, from, to| from_ms + dice.between(from * HOUR_MS, to * HOUR_MS);
         let cut_ms = hour(dice, 1, 20);
         let back_ms = cut_ms + dice.between(HOUR_MS / 2, 4 * HOUR_MS);
-        plan.extend([(cut_ms, Deed::Power(false)), (back_ms, Deed::Power(true))]);
+        plan.extend([(cut_ms, Activity::Power(false)), (back_ms, Activity::Power(true))]);
         let shops = &people[..people.len().div_ceil(SHOP_ONE_IN)];
         for (behind, person) in people.iter().rev().copied().enumerate() {
             for _ in 0..dice.between(0, PURCHASES_MAX) {
                 let shop = dice.pick(shops).filter(|shop| *shop != person);
                 let at_ms = hour(dice, 7, 20);
-                plan.extend(shop.map(|shop| (at_ms, Deed::Buys { payer: person, shop })));
+                plan.extend(shop.map(|shop| (at_ms, Activity::Buys { payer: person, shop })));
             }
-            for _ in 0..dice.between(1, LOOKS_MAX) {
-                plan.insert((hour(dice, 6, 22), Deed::Looks(person)));
+            for _ in 0..dice.between(1, WALLET_OPENS_MAX) {
+                plan.insert((hour(dice, 6, 22), Activity::OpensWallet(person)));
             }
             let trips = if dice.percent(AT_HOME_PERCENT) { 0 } else { dice.between(1, 2) as usize };
             for leaves in [7, 14].into_iter().take(trips) {
                 let left_ms = hour(dice, leaves, leaves + 3);
                 let (forgets, courier) = (dice.percent(FORGETS_PERCENT), person);
                 if behind < couriers {
-                    plan.insert((left_ms, Deed::AtBox { courier, leaves: true }));
-                    plan.extend((!forgets).then_some((left_ms + HOUR_MS, Deed::InTown(courier))));
-                    plan.insert((left_ms + 3 * HOUR_MS, Deed::AtBox { courier, leaves: false }));
+                    plan.insert((left_ms, Activity::AtBox { courier, leaves: true }));
+                    plan.extend(
+                        (!forgets).then_some((left_ms + HOUR_MS, Activity::InTown(courier))),
+                    );
+                    plan.insert((
+                        left_ms + 3 * HOUR_MS,
+                        Activity::AtBox { courier, leaves: false },
+                    ));
                 }
             }
         }
     }
 
     /// Performs an activity. Returns whether it was a payment attempt.
-    fn act(&mut self, deed: Deed) -> Result<bool> {
+    fn act(&mut self, deed: Activity) -> Result<bool> {
         match deed {
-            Deed::Power(on) => self.switch(BOX, on),
-            Deed::Looks(page) | Deed::Buys { payer: page, .. }
+            Activity::Power(on) => self.set_power(BOX, on),
+            Activity::OpensWallet(page) | Activity::Buys { payer: page, .. }
                 if self.travelling.contains(&page) => {}
-            Deed::Looks(page) => _ = self.open(page, BOX),
-            Deed::Sleeps(page) if self.awake.get(&page) > Some(&self.world.now_ms()) => {}
-            Deed::Sleeps(page) => self.switch(page, false),
-            Deed::Buys { payer, shop } => {
+            Activity::OpensWallet(page) => _ = self.open_wallet(page, BOX),
+            Activity::ClosesWallet(page)
+                if self.open_until_ms.get(&page) > Some(&self.world.now_ms()) => {}
+            Activity::ClosesWallet(page) => self.set_power(page, false),
+            Activity::Buys { payer, shop } => {
                 self.buy(payer, shop);
                 return Ok(true);
             }
-            Deed::AtBox { courier, leaves } => {
+            Activity::AtBox { courier, leaves } => {
                 self.visit_box(courier);
                 _ = if leaves {
                     self.travelling.insert(courier)
@@ -181,24 +187,24 @@ impl Experiment {
                     self.travelling.remove(&courier)
                 };
             }
-            Deed::InTown(courier) => self.visit_bank(courier)?,
+            Activity::InTown(courier) => self.visit_bank(courier)?,
         }
         Ok(false)
     }
 
     /// Starts a device, or crashes it and keeps it off.
-    fn switch(&mut self, node: u32, on: bool) {
+    fn set_power(&mut self, node: u32, on: bool) {
         self.world.node(node).away = !on;
         if on { self.world.restart(node) } else { self.world.crash(node) }
     }
 
     /// Opens a wallet for one minute. Returns its link to node `near`, or `None` if that node is
     /// off.
-    fn open(&mut self, page: u32, near: u32) -> Option<u64> {
+    fn open_wallet(&mut self, page: u32, near: u32) -> Option<u64> {
         let until_ms = self.world.now_ms() + MINUTE_MS;
-        self.awake.insert(page, until_ms);
-        self.plan.insert((until_ms, Deed::Sleeps(page)));
-        self.switch(page, true);
+        self.open_until_ms.insert(page, until_ms);
+        self.plan.insert((until_ms, Activity::ClosesWallet(page)));
+        self.set_power(page, true);
         let world = &mut self.world;
         let links = world.node(page).links.clone();
         let link = links.into_iter().find(|link| world.peer(page, *link) == Some(near));
@@ -208,35 +214,39 @@ impl Experiment {
 
     fn buy(&mut self, payer: u32, shop: u32) {
         // If the village hub is off, link the two phones directly, which models paying by QR code.
-        if self.open(shop, BOX).is_none() | self.open(payer, BOX).is_none() {
-            self.open(payer, shop);
+        if self.open_wallet(shop, BOX).is_none() | self.open_wallet(payer, BOX).is_none() {
+            self.open_wallet(payer, shop);
         }
-        self.world.ask(shop, payer, self.dice.between(10, 300));
+        self.world.request_payment(shop, payer, self.dice.between(10, 300));
         for shown in self.world.read_requests() {
             self.world.pay(shown);
         }
-        self.world.pass(2_000);
+        self.world.run_for(2_000);
     }
 
     fn visit_box(&mut self, courier: u32) {
-        let Some(link) = self.open(courier, BOX) else { return };
-        self.world.pass(2_000);
+        let Some(link) = self.open_wallet(courier, BOX) else { return };
+        self.world.run_for(2_000);
         for message in parcel::leave(self.answers.remove(&courier).unwrap_or_default()) {
             self.world.transmit(courier, link, message);
         }
-        self.world.pass(5_000);
-        let given = self.world.stage.as_mut().and_then(|stage| stage.parcel.take());
+        self.world.run_for(5_000);
+        let given = self.world.script.as_mut().and_then(|stage| stage.parcel.take());
         self.parcels.extend(given.filter(|it| !it.items.is_empty()).map(|it| (courier, it.items)));
     }
 
     fn visit_bank(&mut self, courier: u32) -> Result<()> {
-        self.open(courier, GATEWAY);
+        self.open_wallet(courier, GATEWAY);
         let Some(parcel) = self.parcels.remove(&courier) else { return Ok(()) };
         for items in parcel.chunks(PUBLISH_ITEMS_MAX) {
-            self.world.command(GATEWAY, ask::Publish { items: items.to_vec() }.into(), Wish::Else);
+            self.world.command(
+                GATEWAY,
+                ask::Publish { items: items.to_vec() }.into(),
+                PendingCommand::Other,
+            );
         }
         // The simulated bank takes up to a minute to renew an offline limit.
-        self.world.pass(MINUTE_MS + 5_000);
+        self.world.run_for(MINUTE_MS + 5_000);
         let gateway = &self.world.node(GATEWAY).device;
         let engine = gateway.engine.as_ref().context("the gateway runs")?;
         let about = ParcelSubjects::read(engine.replica().trust(), &parcel);
@@ -245,7 +255,7 @@ impl Experiment {
     }
 
     /// Returns the settlement delays of the payments accepted before `before_ms`.
-    fn waits(&self, before_ms: u64) -> Days {
+    fn settlement_delays(&self, before_ms: u64) -> Days {
         let (truth, mut days) = (&self.world.truth, Days::default());
         for (id, known) in &truth.payments {
             let Some(from_ms) = known.accepted_ms.filter(|at| *at < before_ms) else { continue };
@@ -254,7 +264,7 @@ impl Experiment {
             let books = truth.books.first().filter(|books| books.settled.contains(id));
             let received = books.and_then(|books| books.received.get(id));
             days.settled_min.push(minutes(received.map(|at| (at - u64::from(START)) * 1_000)));
-            let told = self.world.stage.as_ref().zip(known.payee);
+            let told = self.world.script.as_ref().zip(known.payee);
             days.known_min.push(minutes(told.and_then(|(it, payee)| it.settled_at(id, payee))));
         }
         days

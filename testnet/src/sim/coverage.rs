@@ -61,7 +61,7 @@ impl Coverage {
         Self { adversaries, reached: BTreeMap::new(), acted: BTreeSet::new() }
     }
 
-    fn note(&mut self, fault: Fault, state: State) {
+    fn record_case(&mut self, fault: Fault, state: State) {
         for adversary in &self.adversaries {
             *self.reached.entry((fault, *adversary, state)).or_default() += 1;
         }
@@ -75,7 +75,7 @@ impl Coverage {
         self.acted.extend(&other.acted);
     }
 
-    pub(super) fn note_act(&mut self, adversary: Adversary) {
+    pub(super) fn record_attack(&mut self, adversary: Adversary) {
         self.acted.insert(adversary);
     }
 
@@ -107,12 +107,12 @@ impl Coverage {
 
 impl World {
     /// Records that `fault` hit `node` in its current state.
-    pub(super) fn reached(&mut self, fault: Fault, node: u32) {
+    pub(super) fn record_coverage(&mut self, fault: Fault, node: u32) {
         let state = self.state_of(node);
-        self.coverage.note(fault, state);
+        self.coverage.record_case(fault, state);
     }
 
-    pub(super) fn is_in(&self, node: u32, state: State) -> bool {
+    pub(super) fn is_in_state(&self, node: u32, state: State) -> bool {
         let device = &self.nodes[node as usize].device;
         match state {
             State::Down => !device.is_up(),
@@ -131,7 +131,7 @@ impl World {
         };
         if at.device.disk.unsynced() > 0 {
             State::Writing
-        } else if self.owed(node) > 0 || paying() {
+        } else if self.awaited_responses(node) > 0 || paying() {
             State::Paying
         } else if engine.peers().iter().any(|peer| peer.syncing) {
             State::Syncing

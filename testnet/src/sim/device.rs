@@ -4,7 +4,7 @@
 
 use super::disk::{Disk, Health, Image};
 use super::identity::{Identity, START};
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::trace::Trace;
 use super::witness::OwnWrite;
 use hundi_engine::output::CloseReason;
@@ -52,7 +52,7 @@ pub(super) struct Clock {
 
 impl Clock {
     /// Returns the device's local time, in Unix milliseconds.
-    pub(super) fn shows(self, now_ms: u64) -> u64 {
+    pub(super) fn local_time_ms(self, now_ms: u64) -> u64 {
         let now = i64::try_from(now_ms).unwrap_or(i64::MAX);
         let drift = now / 1_000_000 * self.drift_ppm + now % 1_000_000 * self.drift_ppm / 1_000_000;
         u64::from(START) * 1000 + now_ms.saturating_add_signed(self.offset_ms + drift)
@@ -74,9 +74,9 @@ pub(super) struct Device {
     pub(super) clock: Clock,
     held: VecDeque<(u64, Action)>,
     /// Number of the last write that the engine requested. `durable` is the last one completed.
-    asked: u64,
+    requested: u64,
     durable: u64,
-    entropy: Dice,
+    entropy: Prng,
     /// Whether the store has failed since the last start.
     failed: bool,
     /// Description of a driver contract violation by the engine.
@@ -91,7 +91,7 @@ pub(super) struct Device {
     pub(super) at_start: Control,
     /// The village that the device joins after each start.
     pub(super) village: Option<u32>,
-    is_new_life: bool,
+    has_just_started: bool,
     verifier: SharedVerifier,
 }
 
@@ -113,9 +113,9 @@ impl Device {
             life: 0,
             clock: Clock::default(),
             held: VecDeque::new(),
-            asked: 0,
+            requested: 0,
             durable: 0,
-            entropy: Dice::new(seed, Purpose::Entropy(node)),
+            entropy: Prng::new(seed, Purpose::Entropy(node)),
             failed: false,
             breach: None,
             written: Vec::new(),
@@ -123,7 +123,7 @@ impl Device {
             ignores_read_errors: false,
             at_start: Control::Budget { bytes_per_day: None },
             village: None,
-            is_new_life: false,
+            has_just_started: false,
             verifier,
         }
     }
@@ -133,25 +133,25 @@ impl Device {
     pub(super) fn start(&mut self) -> Result<(), StartFailed> {
         self.life += 1;
         self.failed = false;
-        (self.asked, self.durable) = (0, 0);
+        (self.requested, self.durable) = (0, 0);
         self.held.clear();
-        let engine = match self.opened()? {
+        let engine = match self.load_from_summaries()? {
             Some(engine) => engine,
-            None => self.loaded()?,
+            None => self.load_in_full()?,
         };
         if self.disk.failed_reads.get() > 0 && !self.ignores_read_errors {
             return Err(StartFailed("a read failed".into()));
         }
         self.engine = Some(engine);
-        self.is_new_life = true;
+        self.has_just_started = true;
         Ok(())
     }
 
     /// Loads an engine from stored summaries. Returns `None` if they are incomplete.
-    pub(super) fn opened(&self) -> Result<Option<Engine>, StartFailed> {
+    pub(super) fn load_from_summaries(&self) -> Result<Option<Engine>, StartFailed> {
         let image = self.disk.image();
         let author = self.identity.map(Identity::author);
-        let banks = image.about_banks();
+        let banks = image.bank_items();
         let mut opening = EngineLoader::new(&self.config, self.network.clone(), author, banks);
         image.state().for_each(|(key, bytes)| opening.state(key, bytes));
         if !opening.is_complete() {
@@ -163,7 +163,7 @@ impl Device {
     }
 
     /// Loads an engine from all stored items and state.
-    pub(super) fn loaded(&self) -> Result<Engine, StartFailed> {
+    pub(super) fn load_in_full(&self) -> Result<Engine, StartFailed> {
         let image = self.disk.image();
         let items = image.every_item().map(|(_, bytes)| bytes.to_vec()).collect();
         let state = image.state().map(|(key, bytes)| (key.to_vec(), bytes.to_vec())).collect();
@@ -215,36 +215,41 @@ impl Device {
         call: impl FnOnce(&mut Engine, u64, [u8; 32], &Disk) -> Outputs,
     ) -> Vec<Action> {
         let mut ready = Vec::new();
-        if mem::take(&mut self.is_new_life) {
+        if mem::take(&mut self.has_just_started) {
             ready = self.control(now_ms, self.at_start.clone(), trace);
             if let Some(village) = self.village {
                 let id = Some((u64::from(village) + 1).to_le_bytes());
                 ready.extend(self.control(now_ms, Control::Village { id }, trace));
             }
         }
-        let shown = self.clock.shows(now_ms);
+        let shown = self.clock.local_time_ms(now_ms);
         let entropy = self.entropy.bytes();
         let Some(engine) = &mut self.engine else { return Vec::new() };
         mem::swap(engine.verifier(), &mut self.verifier.borrow_mut());
         let outputs = call(engine, shown, entropy, &self.disk);
         mem::swap(engine.verifier(), &mut self.verifier.borrow_mut());
-        trace.take(&outputs);
+        trace.hash_value(&outputs);
         if self.disk.failed_reads.get() > 0 && !self.ignores_read_errors && !self.failed {
             return vec![Action::Failed]; // Discard the outputs, which may depend on the failed read.
         }
         for output in outputs {
-            self.output(output, &mut ready, (now_ms, shown));
+            self.handle_output(output, &mut ready, (now_ms, shown));
         }
         self.release(&mut ready);
         ready
     }
 
-    fn output(&mut self, output: Output, ready: &mut Vec<Action>, (now_ms, shown): (u64, u64)) {
+    fn handle_output(
+        &mut self,
+        output: Output,
+        ready: &mut Vec<Action>,
+        (now_ms, shown): (u64, u64),
+    ) {
         if let Output::Persist { number, writes } = output {
-            if number != self.asked + 1 || writes.is_empty() {
-                self.breach = Some(format!("persist {number} after {}", self.asked));
+            if number != self.requested + 1 || writes.is_empty() {
+                self.breach = Some(format!("persist {number} after {}", self.requested));
             }
-            self.asked = number;
+            self.requested = number;
             let me = self.identity.map(Identity::author);
             self.written.extend(OwnWrite::of(number, &writes, me));
             let taken = self.disk.write(number, writes);
@@ -279,8 +284,8 @@ impl Device {
             }
         };
         // The engine's contract: every output must wait for the most recent write.
-        if after != self.asked && !(self.failed && after == 0) {
-            self.breach = Some(format!("{action:?} waits for {after}, not for {}", self.asked));
+        if after != self.requested && !(self.failed && after == 0) {
+            self.breach = Some(format!("{action:?} waits for {after}, not for {}", self.requested));
         }
         let after = if self.sends_early { 0 } else { after };
         self.held.extend(action.map(|action| (after, action)));
@@ -312,14 +317,14 @@ impl Device {
 
     /// Replaces the disk's contents, keeping any injected disk bugs.
     pub(super) fn replace_disk(&mut self, image: Image) {
-        let (lies, hoards) = (self.disk.lies, self.disk.hoards);
+        let (lies, hoards) = (self.disk.loses_synced_writes, self.disk.ignores_deletes);
         self.disk = Disk::new(image);
-        (self.disk.lies, self.disk.hoards) = (lies, hoards);
+        (self.disk.loses_synced_writes, self.disk.ignores_deletes) = (lies, hoards);
     }
 
     /// Clears all disk faults.
-    pub(super) fn mend(&mut self) {
-        self.disk.health = Health::Well;
+    pub(super) fn clear_disk_faults(&mut self) {
+        self.disk.health = Health::Healthy;
         self.disk.failing_reads.set(0);
         self.disk.failed_reads.set(0);
     }

@@ -24,7 +24,7 @@ pub(super) struct Image {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Health {
     /// No fault.
-    Well,
+    Healthy,
     /// Every write takes seconds.
     Slow,
     /// Every write fails.
@@ -53,11 +53,11 @@ pub(super) struct Disk {
     /// Number of reads that have failed since the device started.
     pub(super) failed_reads: Cell<u32>,
     /// Injected bug: a crash loses writes that were acknowledged as durable.
-    pub(super) lies: bool,
+    pub(super) loses_synced_writes: bool,
     /// Injected bug: item deletions are ignored.
-    pub(super) hoards: bool,
+    pub(super) ignores_deletes: bool,
     /// Undo log of the acknowledged writes that the injected bug loses in a crash.
-    lied: Vec<Undo>,
+    synced_undo: Vec<Undo>,
     /// Items that were already durable when the last sync overwrote or deleted them.
     replaced: BTreeSet<Key>,
 }
@@ -66,9 +66,19 @@ impl Disk {
     pub(super) fn new(image: Image) -> Self {
         let (failing_reads, failed_reads) = (Cell::new(0), Cell::new(0));
         let pending = VecDeque::new();
-        let (health, lies, hoards, lied) = (Health::Well, false, false, Vec::new());
+        let (health, lies, hoards, lied) = (Health::Healthy, false, false, Vec::new());
         let replaced = BTreeSet::new();
-        Self { image, pending, health, failing_reads, failed_reads, lies, hoards, lied, replaced }
+        Self {
+            image,
+            pending,
+            health,
+            failing_reads,
+            failed_reads,
+            loses_synced_writes: lies,
+            ignores_deletes: hoards,
+            synced_undo: lied,
+            replaced,
+        }
     }
 
     /// Queues a write batch. Returns `false` if the disk is full.
@@ -77,7 +87,7 @@ impl Disk {
             return false;
         }
         let forgets = |write: &Write| matches!(write, Write::DeleteItem { .. });
-        let writes = writes.into_iter().filter(|write| !self.hoards || !forgets(write));
+        let writes = writes.into_iter().filter(|write| !self.ignores_deletes || !forgets(write));
         let undo = writes.map(|write| self.image.write(write)).collect();
         self.pending.push_back(Batch { number, undo });
         true
@@ -94,8 +104,8 @@ impl Disk {
                 Undo::Item(key, Some(_)) => Some(*key),
                 _ => None,
             }));
-            if self.lies {
-                self.lied.extend(batch.undo);
+            if self.loses_synced_writes {
+                self.synced_undo.extend(batch.undo);
             }
         }
         number
@@ -115,7 +125,7 @@ impl Disk {
             }
         }
         self.pending.clear();
-        for undo in std::mem::take(&mut self.lied).into_iter().rev() {
+        for undo in std::mem::take(&mut self.synced_undo).into_iter().rev() {
             self.image.undo(undo);
         }
         self.failing_reads.set(0);
@@ -134,7 +144,7 @@ impl Disk {
 
     /// Whether the item was first written by a batch that is still pending. A durable item that is
     /// deleted and rewritten does not count.
-    pub(super) fn is_on_its_way(&self, key: &Key) -> bool {
+    pub(super) fn is_pending(&self, key: &Key) -> bool {
         if self.replaced.contains(key) {
             return false;
         }
@@ -216,7 +226,7 @@ impl Image {
     }
 
     /// Returns all items about banks, which the engine's loader needs first.
-    pub(super) fn about_banks(&self) -> Vec<Vec<u8>> {
+    pub(super) fn bank_items(&self) -> Vec<Vec<u8>> {
         let banks = self.items.iter().filter(|(subject, _)| matches!(subject, Subject::Bank(_)));
         banks.flat_map(|(_, held)| held.values()).map(|bytes| bytes.to_vec()).collect()
     }
@@ -240,38 +250,38 @@ mod tests {
         vec![Write::State { key: vec![key], bytes: vec![value] }]
     }
 
-    fn held(disk: &Disk) -> Vec<(u8, u8)> {
+    fn stored_state(disk: &Disk) -> Vec<(u8, u8)> {
         disk.image.state().map(|(key, bytes)| (key[0], bytes[0])).collect()
     }
 
     #[test]
-    fn a_crash_keeps_a_first_part_of_what_was_given() {
+    fn crash_keeps_prefix_of_pending_writes() {
         let mut disk = Disk::new(Image::default());
         assert!(disk.write(1, put(1, 1)));
         assert_eq!(disk.sync(1), Some(1));
         assert!(disk.write(2, put(1, 2)) && disk.write(3, put(2, 3)));
         assert!(disk.write(4, vec![Write::DeleteState { key: vec![1] }]));
-        assert_eq!(held(&disk), [(2, 3)]);
+        assert_eq!(stored_state(&disk), [(2, 3)]);
         disk.crash(1);
-        assert_eq!(held(&disk), [(1, 2)], "the first of three was on the disk already");
+        assert_eq!(stored_state(&disk), [(1, 2)], "the first of three was on the disk already");
         assert!(disk.write(5, put(1, 9)));
         disk.crash(0);
-        assert_eq!(held(&disk), [(1, 2)]);
+        assert_eq!(stored_state(&disk), [(1, 2)]);
         disk.health = Health::Full;
         assert!(!disk.write(6, put(3, 3)));
     }
 
     #[test]
-    fn what_is_forgotten_and_stored_again_was_durable_before() {
+    fn rewritten_durable_item_is_not_pending() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([1; 32]) };
         let key = Key::Entry(author, Hash([2; 32]));
         let (put, delete) = (Write::Item { key, bytes: vec![1] }, Write::DeleteItem { key });
         let mut disk = Disk::new(Image::default());
-        assert!(disk.write(1, vec![put.clone()]) && disk.is_on_its_way(&key));
+        assert!(disk.write(1, vec![put.clone()]) && disk.is_pending(&key));
         assert_eq!(disk.sync(1), Some(1));
-        assert!(disk.write(2, vec![delete.clone(), put.clone()]) && !disk.is_on_its_way(&key));
+        assert!(disk.write(2, vec![delete.clone(), put.clone()]) && !disk.is_pending(&key));
         assert!(disk.write(3, vec![delete]) && disk.write(4, vec![put]));
         assert_eq!(disk.sync(2), Some(3));
-        assert!(!disk.is_on_its_way(&key), "what waited for 1 leaves now");
+        assert!(!disk.is_pending(&key), "what waited for 1 leaves now");
     }
 }

@@ -3,7 +3,7 @@
 
 use super::adversary::Kind as Adversary;
 use super::late_equivocation::{Losses, count, go_online, pay_limit};
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::releases::{PayeeOutcomes, Releases, add_outcomes};
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
@@ -28,8 +28,8 @@ pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) 
         "radio": radio, "adversaries": ([Adversary::DoubleSpender; 4]), "visits": true,
     });
     let mut world = World::with_releases(seed, scenario(seed, parts)?, None, releases)?;
-    world.air.movers.iter_mut().for_each(|mover| mover.use_local_market(VILLAGES_PER_MARKET));
-    super::live(&mut world);
+    world.radio.movers.iter_mut().for_each(|mover| mover.use_local_market(VILLAGES_PER_MARKET));
+    super::run_all_phases(&mut world);
     add_outcomes(&world, total)
 }
 
@@ -44,14 +44,14 @@ pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) ->
     let radio = json!({ "villages": nodes, "loss_percent": 0 });
     let parts =
         json!({ "nodes": nodes, "minutes": 60, "radio": radio, "adversaries": [], "heals": false });
-    let mut world = World::staged_with(seed, &scenario(seed, parts)?, releases)?;
+    let mut world = World::scripted_with(seed, &scenario(seed, parts)?, releases)?;
     let (shop, copy) = (|at| PASSENGER + 1 + at, |at| PASSENGER + 1 + VILLAGES + at);
-    world.pass(60_000);
+    world.run_for(60_000);
     (0..VILLAGES).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
-    let mut dice = Dice::new(seed, Purpose::Graph);
+    let mut dice = Prng::new(seed, Purpose::Graph);
     for at in 0..VILLAGES {
         pay_limit(&mut world, copy(at), shop(at));
-        world.throw_away(copy(at));
+        world.shut_down(copy(at));
         for _ in 0..stops {
             world.begin_link(
                 [PASSENGER, shop(dice.below(VILLAGES.into()) as u32)],
@@ -59,13 +59,13 @@ pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) ->
                 30,
                 20_000,
             );
-            world.pass(30_000);
+            world.run_for(30_000);
             world.cut_links(PASSENGER);
         }
     }
     go_online(&mut world, (0..VILLAGES).map(shop));
     world.end_claims();
-    world.still_holds()?;
+    world.ensure_no_violation()?;
     let (accepted, settled) = count(&world);
     Ok(Losses { accepted, lost: accepted - settled })
 }

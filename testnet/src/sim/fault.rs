@@ -5,7 +5,7 @@ use super::coverage::State;
 use super::device::Clock;
 use super::disk::Health;
 use super::event::Event;
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::world::World;
 use serde::{Deserialize, Serialize};
 
@@ -68,7 +68,7 @@ impl Kind {
     ];
 
     /// Returns the maximum number of occurrences in a random scenario.
-    pub(super) fn most(self) -> u32 {
+    pub(super) fn occurrences_max(self) -> u32 {
         match self {
             Self::Crash | Self::CrashUnsynced | Self::LinksCut => 12,
             Self::FullDisk
@@ -86,7 +86,7 @@ impl Kind {
         Self::ALL.iter().position(|kind| *kind == self).unwrap_or_default() as u8
     }
 
-    fn of(number: u8) -> Option<Self> {
+    fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number)).copied()
     }
 }
@@ -97,20 +97,22 @@ impl World {
         let storm_ms = u64::from(self.scenario.minutes) * 60_000;
         for (kind, times) in self.scenario.faults.clone() {
             let number = kind.number();
-            let mut dice = Dice::new(self.seed, Purpose::Fault(u32::from(number)));
+            let mut dice = Prng::new(self.seed, Purpose::Fault(u32::from(number)));
             for count in 0..times {
                 let at_ms = dice.below(storm_ms);
                 self.schedule.after(at_ms, Event::Fault { kind: number, count, waited: 0 });
             }
-            self.faults.insert(number, dice);
+            self.fault_rngs.insert(number, dice);
         }
     }
 
-    pub(super) fn fault_strikes(&mut self, number: u8, count: u32, waited: u32) {
+    pub(super) fn handle_fault(&mut self, number: u8, count: u32, waited: u32) {
         if !self.is_stormy() {
             return;
         }
-        let (Some(kind), Some(mut dice)) = (Kind::of(number), self.faults.remove(&number)) else {
+        let (Some(kind), Some(mut dice)) =
+            (Kind::from_number(number), self.fault_rngs.remove(&number))
+        else {
             return;
         };
         let (sites, all) = (self.scenario.gateways, self.nodes.len() as u32);
@@ -127,7 +129,7 @@ impl World {
         let wanted = wanted.may_meet(kind).then_some(wanted);
         let met = wanted.and_then(|wanted| {
             let mut nodes = (from..targets.end).chain(targets.start..from);
-            nodes.find(|node| self.is_in(*node, wanted))
+            nodes.find(|node| self.is_in_state(*node, wanted))
         });
         if met.is_none() && wanted.is_some() && waited < WAITS_MAX {
             let wait_ms = dice.between(WAIT_MS / 2, WAIT_MS * 3 / 2);
@@ -136,18 +138,18 @@ impl World {
         } else {
             let node = met.unwrap_or(from);
             self.counters.faults += 1;
-            self.reached(kind, node);
-            self.strike(kind, node, &mut dice);
+            self.record_coverage(kind, node);
+            self.inject_fault(kind, node, &mut dice);
         }
-        self.faults.insert(number, dice);
+        self.fault_rngs.insert(number, dice);
     }
 
-    fn strike(&mut self, kind: Kind, node: u32, dice: &mut Dice) {
+    fn inject_fault(&mut self, kind: Kind, node: u32, dice: &mut Prng) {
         let minute = 60_000;
-        let lasts = |dice: &mut Dice, from, to| dice.between(from * minute, to * minute);
-        let passes = match kind {
+        let lasts = |dice: &mut Prng, from, to| dice.between(from * minute, to * minute);
+        let duration_ms = match kind {
             Kind::Crash | Kind::GatewayCrash => {
-                self.node(node).fuse = Some(dice.below(40) as u32);
+                self.node(node).crash_countdown = Some(dice.below(40) as u32);
                 None
             }
             Kind::CrashUnsynced => {
@@ -179,13 +181,13 @@ impl World {
             }
             Kind::Partition => {
                 let sides = self.nodes.iter().map(|_| dice.percent(50)).collect();
-                self.air.sides = Some(sides);
-                self.cut_across();
+                self.radio.sides = Some(sides);
+                self.cut_partition_links();
                 Some(lasts(dice, 10, 240))
             }
             Kind::Night => {
                 let night_ms = dice.between(4 * 60 * minute, 60 * 60 * minute);
-                self.air.silent_until_ms = self.now_ms() + night_ms;
+                self.radio.silent_until_ms = self.now_ms() + night_ms;
                 (0..self.nodes.len() as u32).for_each(|node| self.cut_links(node));
                 None
             }
@@ -194,7 +196,7 @@ impl World {
                 None
             }
             Kind::Jam => {
-                self.air.jammed = true;
+                self.radio.jammed = true;
                 Some(lasts(dice, 5, 40))
             }
             Kind::NewPhone => {
@@ -202,39 +204,39 @@ impl World {
                 None
             }
             Kind::BankRestored => {
-                self.copy_books(node);
+                self.back_up_bank(node);
                 Some(lasts(dice, 2, 30))
             }
         };
-        if let Some(wait_ms) = passes {
+        if let Some(wait_ms) = duration_ms {
             self.schedule.after(wait_ms, Event::Recovers { kind: kind.number(), node });
         }
     }
 
     /// Drops every link that crosses the network partition.
-    fn cut_across(&mut self) {
-        let Some(sides) = self.air.sides.clone() else { return };
+    fn cut_partition_links(&mut self) {
+        let Some(sides) = self.radio.sides.clone() else { return };
         let across = |ends: [u32; 2]| sides[ends[0] as usize] != sides[ends[1] as usize];
-        let links = self.air.links.iter().filter(|(_, link)| across(link.ends));
+        let links = self.radio.links.iter().filter(|(_, link)| across(link.ends));
         let links: Vec<u64> = links.map(|(id, _)| *id).collect();
         links.into_iter().for_each(|link| self.drop_link(link));
     }
 
-    pub(super) fn fault_passes(&mut self, number: u8, node: u32) {
-        match Kind::of(number) {
-            Some(Kind::FullDisk | Kind::SlowDisk) => self.node(node).device.mend(),
+    pub(super) fn end_fault(&mut self, number: u8, node: u32) {
+        match Kind::from_number(number) {
+            Some(Kind::FullDisk | Kind::SlowDisk) => self.node(node).device.clear_disk_faults(),
             Some(Kind::ClockJump) => self.node(node).device.clock = Clock::default(),
-            Some(Kind::Partition) => self.air.sides = None,
-            Some(Kind::Jam) => self.air.jammed = false,
-            Some(Kind::BankRestored) => self.restore_books(node),
+            Some(Kind::Partition) => self.radio.sides = None,
+            Some(Kind::Jam) => self.radio.jammed = false,
+            Some(Kind::BankRestored) => self.restore_backup(node),
             _ => {}
         }
     }
 
     /// Ends the faults that affect the whole radio network.
-    pub(super) fn faults_pass(&mut self) {
-        self.air.jammed = false;
-        self.air.silent_until_ms = 0;
+    pub(super) fn end_radio_faults(&mut self) {
+        self.radio.jammed = false;
+        self.radio.silent_until_ms = 0;
     }
 
     /// Simulates a lost phone: the bank freezes its key, and the owner enrols a new phone.
@@ -250,7 +252,7 @@ impl World {
         }
         let reason = hundi_ledger::record::freeze::FreezeReason::Lost;
         let author = old.key;
-        self.ask_bank(bank, hundi_journal::input::Input::Freeze { author, reason });
+        self.send_to_bank(bank, hundi_journal::input::Input::Freeze { author, reason });
         let identity = self.next_identity(node);
         self.truth.owners.insert(identity.author(), node);
         let at = self.node(node);
@@ -260,7 +262,7 @@ impl World {
         at.device.replace_disk(Default::default());
         self.restart(node);
         if let Err(error) = self.enrol(node) {
-            self.violated(super::Invariant::Contract, format!("node {node}: {error:#}"));
+            self.report_violation(super::Invariant::Contract, format!("node {node}: {error:#}"));
         }
     }
 }

@@ -4,7 +4,7 @@
 use super::Invariant;
 use super::event::Event;
 use super::identity;
-use super::people::{LIMIT, Wish};
+use super::people::{LIMIT, PendingCommand};
 use super::world::{Phase, World};
 use hundi_engine::ask;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
@@ -26,7 +26,7 @@ const TICK_MS: u64 = 30_000;
 
 impl World {
     /// Handles an engine event on a gateway, buffering any item that its bank needs.
-    pub(super) fn gather(
+    pub(super) fn handle_gateway_event(
         &mut self,
         site: u32,
         bank: u32,
@@ -42,24 +42,24 @@ impl World {
                 if author.bank == self.hosts[bank as usize].number {
                     self.renew_standing(bank, author.key, true);
                 }
-                return self.tell_soon(site);
+                return self.schedule_notices(site);
             }
-            EngineEvent::Synced { .. } => return self.tell_soon(site),
+            EngineEvent::Synced { .. } => return self.schedule_notices(site),
             _ => None,
         };
-        let Some(item) = arrived.filter(|item| self.wants(bank, item)) else { return };
+        let Some(item) = arrived.filter(|item| self.should_submit(bank, item)) else { return };
         let at = self.node(site);
-        at.gathered.push(item);
-        if at.gathered.len() == 1 {
+        at.submit_buffer.push(item);
+        if at.submit_buffer.len() == 1 {
             self.schedule.after(20, Event::Submit { site });
         }
     }
 
     /// Whether a gateway should submit `item` to `bank`.
-    pub(super) fn wants(&self, bank: u32, item: &[u8]) -> bool {
+    pub(super) fn should_submit(&self, bank: u32, item: &[u8]) -> bool {
         let host = &self.hosts[bank as usize];
         let Ok(decoded) = Item::decode(&self.network.id(), item) else { return false };
-        if self.is_withheld(item) {
+        if self.is_withheld_by_canary(item) {
             return false;
         }
         let about = match decoded.subject() {
@@ -75,40 +75,40 @@ impl World {
 
     pub(super) fn submit(&mut self, site: u32) {
         let at = self.node(site);
-        let Some(bank) = at.site.filter(|_| at.device.is_up()) else { return };
-        let items = std::mem::take(&mut at.gathered);
+        let Some(bank) = at.gateway_of.filter(|_| at.device.is_up()) else { return };
+        let items = std::mem::take(&mut at.submit_buffer);
         for items in items.chunks(SUBMIT_ITEMS_MAX) {
             // If the bank is down, the next rescan resubmits the items.
-            self.ask_bank(bank, Input::Submit { items: items.to_vec() });
+            self.send_to_bank(bank, Input::Submit { items: items.to_vec() });
             self.route_payments(site, bank, items);
         }
     }
 
     /// Submits the relevant items in a gateway node's store, and schedules the next rescan.
     pub(super) fn rescan(&mut self, site: u32) {
-        self.look_at_everything(site);
+        self.submit_stored_items(site);
         // Courier experiments run for weeks without bank failures, so they need no further rescans.
         if self.scenario.ways.village.is_none() {
             self.schedule.after(RESCAN_MS, Event::Rescan { site });
         }
     }
 
-    pub(super) fn look_at_everything(&mut self, site: u32) {
+    pub(super) fn submit_stored_items(&mut self, site: u32) {
         let at = &self.nodes[site as usize];
-        let (Some(bank), Some(engine)) = (at.site, &at.device.engine) else { return };
+        let (Some(bank), Some(engine)) = (at.gateway_of, &at.device.engine) else { return };
         let keys = engine.keys(&at.device.disk);
         let items = keys.iter().filter_map(|key| at.device.disk.item(key));
-        let wanted: Vec<Vec<u8>> = items.filter(|item| self.wants(bank, item)).collect();
+        let wanted: Vec<Vec<u8>> = items.filter(|item| self.should_submit(bank, item)).collect();
         for items in wanted.chunks(SUBMIT_ITEMS_MAX) {
-            self.ask_bank(bank, Input::Submit { items: items.to_vec() });
+            self.send_to_bank(bank, Input::Submit { items: items.to_vec() });
         }
     }
 
     /// Passes an input to a bank, and schedules the disk sync that releases its outputs. Returns
     /// whether the bank accepted the input.
-    pub(super) fn ask_bank(&mut self, bank: u32, input: Input) -> bool {
+    pub(super) fn send_to_bank(&mut self, bank: u32, input: Input) -> bool {
         if let Input::Submit { items } = &input {
-            self.witness.submitted(bank, &self.network.id(), items);
+            self.recorder.record_submitted(bank, &self.network.id(), items);
         }
         let now_ms = self.now_ms();
         let host = &mut self.hosts[bank as usize];
@@ -124,7 +124,7 @@ impl World {
                 if self.phase == Phase::Setup {
                     self.bank_synced(bank, life);
                 } else if !waited {
-                    let wait_ms = self.disks[bank as usize].between(2, 60);
+                    let wait_ms = self.disk_rngs[bank as usize].between(2, 60);
                     self.schedule.after(wait_ms, Event::BankSynced { bank, life });
                 }
                 true
@@ -144,12 +144,12 @@ impl World {
             return;
         }
         let told = host.sync();
-        self.books_events(bank, &told);
+        self.check_committed(bank, &told);
         self.write_operations(bank, &told.events);
-        self.goes_on(bank);
+        self.check_journal_is_current(bank);
         for notification in told.notifications {
             if let Notification::GrantRequested { author, .. } = notification {
-                let wait_ms = self.people.between(1_000, 60_000);
+                let wait_ms = self.people_rng.between(1_000, 60_000);
                 self.schedule.after(wait_ms, Event::Renew { bank, author: author.0 });
             }
         }
@@ -158,7 +158,7 @@ impl World {
 
     pub(super) fn publish_everywhere(&mut self, bank: u32, records: &[Vec<u8>]) {
         for site in 0..self.scenario.gateways {
-            if self.node(site).site == Some(bank) {
+            if self.node(site).gateway_of == Some(bank) {
                 self.publish_at(site, records);
             }
         }
@@ -170,7 +170,7 @@ impl World {
                 self.command(
                     site,
                     Command::Publish(ask::Publish { items: items.to_vec() }),
-                    Wish::Else,
+                    PendingCommand::Other,
                 );
             }
         }
@@ -186,40 +186,40 @@ impl World {
     /// Crashes a bank's process. A random prefix of its pending writes survives.
     pub(super) fn crash_bank(&mut self, bank: u32) {
         let unsynced = self.hosts[bank as usize].unsynced() as u64;
-        let kept = self.disks[bank as usize].below(unsynced + 1) as usize;
+        let kept = self.disk_rngs[bank as usize].below(unsynced + 1) as usize;
         let durable = self.hosts[bank as usize].crash(kept);
-        self.books_events(bank, &durable);
+        self.check_committed(bank, &durable);
     }
 
     /// Starts a bank: replays its journal, installs its certificates, checks its operations file,
     /// submits its gateways' stored items, runs due tasks and signs a bulletin.
     pub(super) fn start_bank(&mut self, bank: u32) {
         if let Err(error) = self.hosts[bank as usize].start() {
-            return self.violated(Invariant::Durable, format!("bank {bank}: {error:#}"));
+            return self.report_violation(Invariant::Durable, format!("bank {bank}: {error:#}"));
         }
         let number = self.hosts[bank as usize].number;
         for input in identity::bank(self.seed, number).founding(&self.network.id()) {
-            self.ask_bank(bank, input);
+            self.send_to_bank(bank, input);
         }
         self.compare_with_file(bank);
         for site in 0..self.scenario.gateways {
-            if self.node(site).site == Some(bank) {
-                self.look_at_everything(site);
+            if self.node(site).gateway_of == Some(bank) {
+                self.submit_stored_items(site);
             }
         }
-        self.ask_bank(bank, Input::Tick);
-        self.ask_bank(bank, Input::Bulletin);
+        self.send_to_bank(bank, Input::Tick);
+        self.send_to_bank(bank, Input::Bulletin);
     }
 
     pub(super) fn bank_tick(&mut self, bank: u32) {
-        self.ask_bank(bank, Input::Tick);
+        self.send_to_bank(bank, Input::Tick);
         self.renew_all(bank);
         self.announce_restore(bank);
         self.schedule.after(TICK_MS, Event::BankTick { bank });
     }
 
-    pub(super) fn bank_signs_the_time(&mut self, bank: u32) {
-        self.ask_bank(bank, Input::Bulletin);
+    pub(super) fn sign_bulletin(&mut self, bank: u32) {
+        self.send_to_bank(bank, Input::Bulletin);
         let wait_ms = 1_000 * u64::from(self.network.definition().epoch_seconds);
         self.schedule.after(wait_ms, Event::Bulletin { bank });
     }
@@ -228,12 +228,12 @@ impl World {
     /// account can fund it.
     pub(super) fn renew(&mut self, bank: u32, author: [u8; 32]) {
         if !self.renew_standing(bank, PublicKey(author), false) {
-            self.issue(bank, PublicKey(author));
+            self.issue_grant(bank, PublicKey(author));
         }
     }
 
     /// Issues the next spending grant to `author`, on the scenario's terms.
-    pub(super) fn issue(&mut self, bank: u32, author: PublicKey) -> Option<Serial> {
+    pub(super) fn issue_grant(&mut self, bank: u32, author: PublicKey) -> Option<Serial> {
         let limit = Amount::new(LIMIT).ok()?;
         let terms = GrantTerms {
             expiry_seconds: 60 * self.scenario.expiry_minutes,
@@ -241,7 +241,7 @@ impl World {
             guarantee: Amount::new(LIMIT / 10).ok()?,
             ..GrantTerms::prefunded(limit)
         };
-        self.ask_bank(bank, Input::IssueGrant { author, terms });
+        self.send_to_bank(bank, Input::IssueGrant { author, terms });
         let known = self.hosts[bank as usize].bank.as_ref()?.authors().get(&author)?;
         known.grants.keys().next_back().copied()
     }

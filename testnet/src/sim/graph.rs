@@ -1,7 +1,7 @@
 //! Static network topologies for experiments without movement. Each graph is connected, with at
 //! most six neighbours per node.
 
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use clap::ValueEnum;
 use serde::Serialize;
 use std::collections::{BTreeSet, VecDeque};
@@ -37,17 +37,17 @@ impl Graph {
         let mut graph = Self { neighbours: vec![BTreeSet::new(); nodes as usize] };
         match shape {
             Shape::Random => {
-                let mut dice = Dice::new(seed, Purpose::Graph);
-                graph.grow(&mut dice);
-                graph.thicken(&mut dice);
+                let mut dice = Prng::new(seed, Purpose::Graph);
+                graph.build_sparse(&mut dice);
+                graph.raise_to_minimum_degree(&mut dice);
             }
-            Shape::Sparse => graph.grow(&mut Dice::new(seed, Purpose::Graph)),
-            Shape::Grid => graph.lay(nodes),
+            Shape::Sparse => graph.build_sparse(&mut Prng::new(seed, Purpose::Graph)),
+            Shape::Grid => graph.build_grid(nodes),
         }
         graph
     }
 
-    fn grow(&mut self, dice: &mut Dice) {
+    fn build_sparse(&mut self, dice: &mut Prng) {
         let nodes = self.neighbours.len();
         let mut links = 0;
         for node in 1..nodes {
@@ -65,7 +65,7 @@ impl Graph {
     }
 
     /// Adds random links to raise every node to `DEGREE_MIN` neighbours, where possible.
-    fn thicken(&mut self, dice: &mut Dice) {
+    fn raise_to_minimum_degree(&mut self, dice: &mut Prng) {
         let nodes = self.neighbours.len();
         for node in 0..nodes {
             for _ in 0..DRAWS_MAX {
@@ -76,7 +76,7 @@ impl Graph {
         }
     }
 
-    fn lay(&mut self, nodes: u32) {
+    fn build_grid(&mut self, nodes: u32) {
         let width = nodes.isqrt().max(1);
         for node in 0..nodes {
             let east = (node + 1) % width != 0 && node + 1 < nodes;
@@ -108,7 +108,7 @@ impl Graph {
         (0..).zip(&self.neighbours).flat_map(of)
     }
 
-    pub(super) fn around(&self, node: u32) -> Vec<u32> {
+    pub(super) fn neighbours_of(&self, node: u32) -> Vec<u32> {
         self.neighbours[node as usize].iter().copied().collect()
     }
 
@@ -120,7 +120,7 @@ impl Graph {
         while let Some((node, links)) = queue.pop_front() {
             last = (node, links);
             let fresh: Vec<u32> =
-                self.around(node).into_iter().filter(|next| seen.insert(*next)).collect();
+                self.neighbours_of(node).into_iter().filter(|next| seen.insert(*next)).collect();
             queue.extend(fresh.into_iter().map(|next| (next, links + 1)));
         }
         last
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn graphs_are_one_component_of_low_degree() {
+    fn graphs_are_connected_with_bounded_degree() {
         for (seed, shape, nodes) in [
             (1, Shape::Random, 200),
             (2, Shape::Random, 3),
@@ -143,14 +143,16 @@ mod tests {
             let mut reached = BTreeSet::from([0]);
             let mut queue = vec![0];
             while let Some(node) = queue.pop() {
-                queue.extend(graph.around(node).into_iter().filter(|next| reached.insert(*next)));
+                queue.extend(
+                    graph.neighbours_of(node).into_iter().filter(|next| reached.insert(*next)),
+                );
             }
             assert_eq!(reached.len(), nodes as usize, "{shape:?}");
-            let degrees = (0..nodes).map(|node| graph.around(node).len());
+            let degrees = (0..nodes).map(|node| graph.neighbours_of(node).len());
             assert!(degrees.max() <= Some(DEGREE_MAX));
             assert_eq!(
                 graph.links().count() * 2,
-                (0..nodes).map(|it| graph.around(it).len()).sum::<usize>()
+                (0..nodes).map(|it| graph.neighbours_of(it).len()).sum::<usize>()
             );
         }
         assert_eq!(Graph::new(1, Shape::Grid, 9).farthest(0), (8, 4));

@@ -3,8 +3,8 @@
 //! restored and has a wrong clock, and whose escrow inputs are delayed, duplicated or lost. Finally
 //! all members sync and the results are checked.
 
-use super::random::{Dice, Purpose};
-use super::restore::File;
+use super::random::{Prng, Purpose};
+use super::restore::OperationsFile;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
 use anyhow::{Context, Result, ensure};
@@ -42,7 +42,7 @@ pub struct Outcome {
 
 struct Experiment {
     world: World,
-    dice: Dice,
+    dice: Prng,
     currency: Currency,
     people: Vec<(CustomerId, Group)>,
     /// The message boards of the bank and of two village hubs.
@@ -50,7 +50,7 @@ struct Experiment {
     /// The escrow terms of every attempt to collect a bill.
     agreed: BTreeMap<EscrowId, HoldTerms>,
     /// Escrow inputs that gateways have not delivered to the bank yet.
-    on_the_way: Vec<HoldInput>,
+    in_flight: Vec<HoldInput>,
     bills: BTreeSet<String>,
     /// Length of the journal after the last rebuild, which gives events new timestamps.
     rebuilt_events: usize,
@@ -67,14 +67,14 @@ pub fn run(seed: u64) -> Result<Outcome> {
         "expiry_minutes": 1_440, "claim_minutes": 10_080,
     });
     let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
-    let mut experiment = Experiment::new(World::staged(seed, &scenario)?, seed)?;
+    let mut experiment = Experiment::new(World::scripted(seed, &scenario)?, seed)?;
     for _ in 0..STEPS {
         experiment.step()?;
-        experiment.world.pass(experiment.dice.between(100, 40_000));
-        experiment.world.still_holds()?;
+        experiment.world.run_for(experiment.dice.between(100, 40_000));
+        experiment.world.ensure_no_violation()?;
     }
     experiment.heal()?;
-    experiment.judge()
+    experiment.check_final_state()
 }
 
 impl Experiment {
@@ -84,12 +84,12 @@ impl Experiment {
         let accounts: Vec<CustomerId> = bank.customers().keys().copied().take(PEOPLE).collect();
         let mut it = Self {
             world,
-            dice: Dice::new(seed, Purpose::Graph),
+            dice: Prng::new(seed, Purpose::Graph),
             currency,
             people: Vec::new(),
             boards: Default::default(),
             agreed: BTreeMap::new(),
-            on_the_way: Vec::new(),
+            in_flight: Vec::new(),
             bills: BTreeSet::new(),
             rebuilt_events: 0,
         };
@@ -101,10 +101,10 @@ impl Experiment {
                 None => Group::begin("Friends", me, &entropy)?,
             };
             it.people.push((account, group));
-            it.visit(who, 0, 0)?;
+            it.sync_with_board(who, 0, 0)?;
             let (kind, reference) =
                 (OperationKind::Fund(account), std::array::from_fn(|at| entropy[at]));
-            it.world.ask_bank(
+            it.world.send_to_bank(
                 0,
                 Input::Operate(Operation {
                     kind,
@@ -114,12 +114,12 @@ impl Experiment {
                 }),
             );
         }
-        it.world.pass(1_000);
-        it.world.hosts[0].file = Some(File::default());
+        it.world.run_for(1_000);
+        it.world.hosts[0].file = Some(OperationsFile::default());
         it.world.compare_with_file(0);
-        it.world.ask_bank(0, Input::RaiseFormat { version: 2 });
-        it.world.pass(1_000);
-        it.world.copy_books(0);
+        it.world.send_to_bank(0, Input::RaiseFormat { version: 2 });
+        it.world.run_for(1_000);
+        it.world.back_up_bank(0);
         Ok(it)
     }
 
@@ -140,7 +140,7 @@ impl Experiment {
         match (self.dice.below(100), bill, self.dice.pick(&pots)) {
             (0..25, ..) => {
                 let board = self.dice.below(3) as usize;
-                self.visit(who, board, 20)?;
+                self.sync_with_board(who, board, 20)?;
             }
             (25..28, ..) => {
                 let added = Edit::Add {
@@ -155,9 +155,9 @@ impl Experiment {
             (42..50, Some(bill), _) => self.collect(who, bill)?,
             (50..72, ..) => self.pay(who)?,
             (72..75, _, Some(pot)) => self
-                .on_the_way
+                .in_flight
                 .push(HoldInput::Void { pot, actor: Actor::Account(self.people[who].0) }),
-            (75, ..) => self.world.copy_books(0),
+            (75, ..) => self.world.back_up_bank(0),
             (76, ..) => self.boards[self.dice.below(3) as usize].0.clear(),
             (77, ..) => self.restore()?,
             (78..80, ..) => self.jump_clock(),
@@ -168,7 +168,7 @@ impl Experiment {
 
     /// Syncs a member with a message board, losing each request and response with probability
     /// `lost_percent`. Then saves and reloads the member's state.
-    fn visit(&mut self, who: usize, board: usize, lost_percent: u64) -> Result<()> {
+    fn sync_with_board(&mut self, who: usize, board: usize, lost_percent: u64) -> Result<()> {
         let (group, mut brings) = (&mut self.people[who].1, false);
         while !self.dice.percent(lost_percent) {
             let question = group.ask(brings.then(|| self.dice.bytes()).as_ref());
@@ -235,7 +235,7 @@ impl Experiment {
             deadline: Some(self.now() + self.dice.between(OPEN_S / 6, OPEN_S)),
         };
         self.agreed.insert(pot, terms.clone());
-        self.on_the_way
+        self.in_flight
             .push(HoldInput::Open { terms: Box::new(terms), actor: Actor::Account(owner) });
         Ok(())
     }
@@ -248,7 +248,7 @@ impl Experiment {
             Some(HoldInput::Fund { pot: hold.terms.pot(), payer: u8::try_from(payer).ok()? })
         });
         let inputs: Vec<_> = inputs.collect();
-        self.on_the_way.extend(inputs);
+        self.in_flight.extend(inputs);
         Ok(())
     }
 
@@ -263,10 +263,10 @@ impl Experiment {
                 .map(|(account, _)| bank.books().balance(Account::Customer(*account), it.currency));
             Ok((balances.collect::<Vec<_>>(), bank.open_holds().clone()))
         };
-        self.world.ask_bank(0, Input::Tick);
+        self.world.send_to_bank(0, Input::Tick);
         let before = state(self)?;
         self.check_deadlines()?;
-        self.world.recover_books(0);
+        self.world.restore_and_rebuild(0);
         self.rebuilt_events = self.world.hosts[0].events().len();
         let after = state(self)?;
         ensure!(!self.world.hosts[0].is_stopped(), "the rebuilt bank stays stopped");
@@ -277,14 +277,14 @@ impl Experiment {
     /// Runs a tick and delivers all inputs while the bank's clock is a year ahead.
     fn jump_clock(&mut self) {
         self.world.hosts[0].clock_ahead_s = 365 * 86_400;
-        self.world.ask_bank(0, Input::Tick);
+        self.world.send_to_bank(0, Input::Tick);
         self.deliver_all();
         self.world.hosts[0].clock_ahead_s = 0;
     }
 
     fn deliver_all(&mut self) {
-        for input in std::mem::take(&mut self.on_the_way) {
-            self.world.ask_bank(0, Input::Hold(input));
+        for input in std::mem::take(&mut self.in_flight) {
+            self.world.send_to_bank(0, Input::Hold(input));
         }
     }
 
@@ -308,12 +308,12 @@ impl Experiment {
     /// Delivers the queued inputs unreliably: some are lost, duplicated or delayed. The bank may
     /// then crash before persisting them.
     fn deliver(&mut self) {
-        for input in std::mem::take(&mut self.on_the_way) {
+        for input in std::mem::take(&mut self.in_flight) {
             if self.dice.percent(25) {
-                self.on_the_way.push(input.clone());
+                self.in_flight.push(input.clone());
             }
             if self.dice.percent(80) {
-                self.world.ask_bank(0, Input::Hold(input));
+                self.world.send_to_bank(0, Input::Hold(input));
             }
         }
         if self.dice.percent(10) {
@@ -323,20 +323,20 @@ impl Experiment {
     }
 
     fn heal(&mut self) -> Result<()> {
-        (0..2 * PEOPLE).try_for_each(|who| self.visit(who % PEOPLE, 0, 0))?;
-        self.world.pass(OPEN_S * 1_000);
+        (0..2 * PEOPLE).try_for_each(|who| self.sync_with_board(who % PEOPLE, 0, 0))?;
+        self.world.run_for(OPEN_S * 1_000);
         // These inputs arrive after every deadline.
         self.deliver_all();
-        self.world.ask_bank(0, Input::Tick);
+        self.world.send_to_bank(0, Input::Tick);
         self.check_deadlines()?;
-        let facts = self.world.facts();
+        let facts = self.world.take_audit_trace();
         self.world.audit(&facts);
-        self.world.still_holds()
+        self.world.ensure_no_violation()
     }
 
     /// Checks that all members have the same bills, no money remains in escrow, and each balance
     /// changed by exactly the paid bills.
-    fn judge(&self) -> Result<Outcome> {
+    fn check_final_state(&self) -> Result<Outcome> {
         let (bank, first) = (self.bank()?, &self.people[0].1);
         let mut outcome = Outcome::default();
         for id in &self.bills {

@@ -1,6 +1,6 @@
 //! Derives the network definition, bank keys and device keys from the run's seed.
 
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::record::network::Network;
 use hundi_ledger::seal::SealingSecret;
@@ -13,7 +13,7 @@ pub(super) const START: u32 = 1_700_000_000;
 pub(super) const EPOCH_SECONDS: u32 = 300;
 
 /// First key number for banks, above those of devices.
-const BANKS: u32 = 1 << 24;
+const BANK_KEYS: u32 = 1 << 24;
 
 /// A device's identity. Its secret keys are derived again from the seed and key number at every
 /// start.
@@ -41,13 +41,14 @@ impl Identity {
 }
 
 fn secrets(seed: u64, number: u32) -> (SecretKey, SealingSecret) {
-    let mut dice = Dice::new(seed, Purpose::Key(number));
+    let mut dice = Prng::new(seed, Purpose::Key(number));
     (SecretKey::from_seed(&dice.bytes()), SealingSecret::from_bytes(&dice.bytes()))
 }
 
 /// Returns a bank's signing and decryption secrets.
 pub(super) fn bank(seed: u64, number: BankNumber) -> Bank {
-    let secret = |of| Dice::new(seed, Purpose::Key(BANKS + 8 * u32::from(number.0) + of)).bytes();
+    let secret =
+        |of| Prng::new(seed, Purpose::Key(BANK_KEYS + 8 * u32::from(number.0) + of)).bytes();
     Bank { number, name: "Bank", seeds: [0, 1, 2, 3].map(secret) }
 }
 

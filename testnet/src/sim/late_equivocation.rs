@@ -4,7 +4,7 @@
 //! receives only filtered records does not.
 
 use super::people::LIMIT;
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::releases::Releases;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
@@ -39,15 +39,15 @@ pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Lo
         "radio": { "loss_percent": 0 }, "faults": {}, "adversaries": [], "ways": {},
     });
     let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
-    let mut world = World::staged_with(seed, &scenario, releases)?;
+    let mut world = World::scripted_with(seed, &scenario, releases)?;
     let (shop, copy) = (|at| FIRST_PAYEE + 1 + at, |at| FIRST_PAYEE + 1 + SHOPS + at);
-    world.pass(MINUTE_MS);
+    world.run_for(MINUTE_MS);
     (0..SHOPS).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
     pay_limit(&mut world, CHEAT, FIRST_PAYEE);
     go_online(&mut world, [FIRST_PAYEE]);
     ensure!(count(&world) == (1, 1), "the first payment is not settled");
 
-    let mut dice = Dice::new(seed, Purpose::Graph);
+    let mut dice = Prng::new(seed, Purpose::Graph);
     let phases: Vec<u64> = (0..SHOPS).map(|_| dice.below(sync_minutes.into())).collect();
     for minute in 0..sync_minutes + SHOPS * MINUTES_PER_VISIT {
         let is_due = |at: &u32| phases[*at as usize] == u64::from(minute % sync_minutes);
@@ -55,23 +55,23 @@ pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Lo
         let visit = minute.checked_sub(sync_minutes).filter(|it| it % MINUTES_PER_VISIT == 0);
         if let Some(at) = visit.map(|it| it / MINUTES_PER_VISIT) {
             pay_limit(&mut world, copy(at), shop(at));
-            world.throw_away(copy(at));
+            world.shut_down(copy(at));
         }
     }
     go_online(&mut world, (0..SHOPS).map(shop));
     world.end_claims();
-    world.still_holds()?;
+    world.ensure_no_violation()?;
     let (accepted, settled) = count(&world);
     Ok(Losses { accepted: accepted - 1, lost: accepted - settled })
 }
 
 pub(super) fn pay_limit(world: &mut World, payer: u32, payee: u32) {
-    world.ask(payee, payer, LIMIT);
+    world.request_payment(payee, payer, LIMIT);
     for shown in world.read_requests() {
         world.pay(shown);
     }
     world.begin_link([payer, payee], false, 30, 20_000);
-    world.pass(10_000);
+    world.run_for(10_000);
     world.cut_links(payer);
 }
 
@@ -80,7 +80,7 @@ pub(super) fn go_online(world: &mut World, phones: impl IntoIterator<Item = u32>
     for phone in phones {
         world.begin_uplink(phone, GATEWAY, 100);
     }
-    world.pass(MINUTE_MS);
+    world.run_for(MINUTE_MS);
     world.cut_links(GATEWAY);
 }
 
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn filtered_shops_accept_equivocations_only_until_the_proof_reaches_them() {
+    fn filtered_shops_accept_double_spends_until_proof_arrives() {
         assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Losses::default());
         // The first victim reports within 30 minutes, and all other shops get the proof within 30
         // more.

@@ -2,7 +2,7 @@
 //! bank. It runs complete devices and a bank for three weeks.
 
 use super::people::LIMIT;
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
 use crate::town::process::check_interrupted;
@@ -21,7 +21,7 @@ const MEETING_MS: u64 = 40_000;
 /// Weekly income, in minor units.
 const WAGE: u64 = LIMIT;
 /// Balance, in minor units, below which being unable to pay does not count as an outage.
-const LEAST: u64 = 100;
+const BALANCE_MIN: u64 = 100;
 /// Simulated days per run.
 pub const DAYS: u64 = 21;
 
@@ -157,9 +157,14 @@ pub fn run(seed: u64, life: &Life) -> Result<Hours> {
         "faults": {}, "adversaries": [], "ways": { "standing": 3 },
     });
     let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
-    let world = World::staged(seed, &scenario)?;
-    Weeks { world, life: *life, dice: Dice::new(seed, Purpose::Graph), hours: Hours::default() }
-        .run()
+    let world = World::scripted(seed, &scenario)?;
+    Experiment {
+        world,
+        life: *life,
+        dice: Prng::new(seed, Purpose::Graph),
+        hours: Hours::default(),
+    }
+    .run()
 }
 
 const GATEWAY: u32 = 0;
@@ -168,77 +173,77 @@ const PHONE: u32 = 2;
 const SHOP: u32 = 1;
 const COURIER: u32 = 3;
 
-struct Weeks {
+struct Experiment {
     world: World,
     life: Life,
-    dice: Dice,
+    dice: Prng,
     hours: Hours,
 }
 
-impl Weeks {
+impl Experiment {
     fn run(mut self) -> Result<Hours> {
         if self.life.weekly {
-            self.moves(OperationKind::Withdraw, 10 * LIMIT - LIMIT)?;
+            self.move_funds(OperationKind::Withdraw, 10 * LIMIT - LIMIT)?;
         }
-        self.meet(PHONE, GATEWAY, MEETING_MS);
+        self.link_for(PHONE, GATEWAY, MEETING_MS);
         let every = self.life.every_h;
         let mut next = self.dice.between(every.div_ceil(2), every);
         let mut reports = None;
         for hour in 1..=24 * DAYS {
-            self.world.pass_quietly(HOUR_MS);
-            self.bank_looks();
+            self.world.skip_idle_time(HOUR_MS);
+            self.tick_bank();
             if reports == Some(hour) {
-                self.meet(COURIER, GATEWAY, MEETING_MS);
+                self.link_for(COURIER, GATEWAY, MEETING_MS);
                 reports = None;
             }
             if hour == next {
                 next += self.dice.between(every.div_ceil(2), every);
                 if self.dice.percent(self.life.courier_percent) {
-                    self.meet(PHONE, COURIER, MEETING_MS);
+                    self.link_for(PHONE, COURIER, MEETING_MS);
                     reports = Some(self.dice.between(hour + 1, next - 1).max(hour + 1));
                 } else {
                     let cut = self.dice.percent(self.life.cut_percent);
-                    self.meet(PHONE, GATEWAY, if cut { 600 } else { MEETING_MS });
+                    self.link_for(PHONE, GATEWAY, if cut { 600 } else { MEETING_MS });
                 }
             }
             if self.life.weekly && hour.is_multiple_of(24) {
-                self.shops(hour.is_multiple_of(7 * 24))?;
+                self.make_purchase(hour.is_multiple_of(7 * 24))?;
             }
-            self.look()?;
-            self.world.still_holds()?;
+            self.sample_availability()?;
+            self.world.ensure_no_violation()?;
         }
         Ok(self.hours)
     }
 
     /// Runs the bank's periodic tasks and limit renewals.
-    fn bank_looks(&mut self) {
-        self.world.ask_bank(0, Input::Tick);
+    fn tick_bank(&mut self) {
+        self.world.send_to_bank(0, Input::Tick);
         self.world.renew_all(0);
     }
 
-    fn meet(&mut self, a: u32, b: u32, lasts_ms: u64) {
+    fn link_for(&mut self, a: u32, b: u32, lasts_ms: u64) {
         let link = self.world.begin_link([a, b], false, 60, 100_000);
-        self.world.pass(lasts_ms);
+        self.world.run_for(lasts_ms);
         self.world.drop_link(link);
     }
 
     /// Makes one purchase, then deposits the weekly wage if `wage` is set.
-    fn shops(&mut self, wage: bool) -> Result<()> {
+    fn make_purchase(&mut self, wage: bool) -> Result<()> {
         let minor = self.dice.pick(&[500, 1_000, 2_000, 4_000]).context("a price")?;
-        self.world.ask(SHOP, PHONE, minor);
+        self.world.request_payment(SHOP, PHONE, minor);
         let shown = self.world.read_requests();
         let before = self.world.counters.payments;
         let link = self.world.begin_link([PHONE, SHOP], false, 60, 100_000);
         shown.into_iter().for_each(|shown| self.world.pay(shown));
-        self.world.pass(MEETING_MS);
+        self.world.run_for(MEETING_MS);
         self.world.drop_link(link);
         let paid = self.world.counters.payments - before;
         self.hours.paid += paid;
         self.hours.refused += 1 - paid.min(1);
-        if wage { self.moves(OperationKind::Fund, WAGE) } else { Ok(()) }
+        if wage { self.move_funds(OperationKind::Fund, WAGE) } else { Ok(()) }
     }
 
-    fn moves(&mut self, kind: fn(CustomerId) -> OperationKind, minor: u64) -> Result<()> {
+    fn move_funds(&mut self, kind: fn(CustomerId) -> OperationKind, minor: u64) -> Result<()> {
         let customer = self.world.node(PHONE).customer.context("a person has an account")?;
         self.world.operate(0, kind(customer), minor)
     }
@@ -255,14 +260,14 @@ impl Weeks {
             .grants
             .keys()
             .map(|serial| books.held(Account::Reserve(author, *serial), held.currency).minor());
-        Some(free + reserved.sum::<u64>() >= LEAST)
+        Some(free + reserved.sum::<u64>() >= BALANCE_MIN)
     }
 
     /// Samples whether, and how much, the phone can pay offline this hour.
-    fn look(&mut self) -> Result<()> {
+    fn sample_availability(&mut self) -> Result<()> {
         let now_ms = self.world.now_ms();
         let device = &self.world.node(PHONE).device;
-        let now = u32::try_from(device.clock.shows(now_ms) / 1000)?;
+        let now = u32::try_from(device.clock.local_time_ms(now_ms) / 1000)?;
         let engine = device.engine.as_ref().context("the phone is on")?;
         let balance = engine.balance(now, &device.disk).context("a wallet")?;
         let can_pay = balance.grants.iter().any(|grant| grant.cap > Amount::ZERO);

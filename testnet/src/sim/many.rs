@@ -16,11 +16,11 @@ pub(super) fn seed_of(text: &str) -> u64 {
 
 /// Calls `run_seed` for every seed on `jobs` threads, and passes the results to `consume` in seed
 /// order. Stops at the first error.
-pub(super) fn in_order<T: Send, E>(
+pub(super) fn run_seeds_in_order<T: Send, E>(
     seeds: Range<u64>,
     jobs: usize,
-    live: impl Fn(u64) -> T + Sync,
-    mut look: impl FnMut(T) -> Result<(), E>,
+    run_seed: impl Fn(u64) -> T + Sync,
+    mut consume: impl FnMut(T) -> Result<(), E>,
 ) -> Result<(), E> {
     let jobs = jobs.max(1);
     let next = AtomicU64::new(seeds.start);
@@ -28,7 +28,7 @@ pub(super) fn in_order<T: Send, E>(
         // Buffer one result per thread.
         let (sender, mut receiver) = channel(jobs);
         for _ in 0..jobs {
-            let (sender, next, live) = (sender.clone(), &next, &live);
+            let (sender, next, live) = (sender.clone(), &next, &run_seed);
             scope.spawn(move || {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
@@ -44,7 +44,7 @@ pub(super) fn in_order<T: Send, E>(
         while let Some((seed, lived)) = receiver.blocking_recv() {
             early.insert(seed, lived);
             while let Some(lived) = early.remove(&due) {
-                look(lived)?;
+                consume(lived)?;
                 due += 1;
             }
         }
@@ -57,10 +57,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seeds_are_looked_at_in_order_however_many_run_at_once() {
+    fn results_stay_ordered_for_any_job_count() {
         for jobs in [0, 1, 3] {
             let mut seen = Vec::new();
-            let ended = in_order(
+            let ended = run_seeds_in_order(
                 5..25,
                 jobs,
                 |seed| seed * seed,
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_stands_for_one_seed() {
+    fn seed_from_text_is_deterministic() {
         assert_eq!(seed_of("a"), seed_of("a"));
         assert_ne!(seed_of("a"), seed_of("b"));
         assert!(seed_of("a") < 1 << 48);

@@ -1,15 +1,15 @@
 //! Mobility model: each person travels between random points, and stays at each for a while. It
 //! uses only integer centimetres, so that results are identical on every machine.
 
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::scenario::Radio;
 
 /// A position, in centimetres east and north of the town centre.
 pub(super) type Point = (i64, i64);
 
 /// Distance between the centres of neighbouring villages, in metres.
-const APART_M: u64 = 1_500;
-const ROW: u32 = 100;
+const VILLAGE_SPACING_M: u64 = 1_500;
+const VILLAGES_PER_ROW: u32 = 100;
 
 /// A node's movement pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(super) enum Habit {
 
 /// A node's current journey and movement pattern.
 pub(super) struct Mover {
-    dice: Dice,
+    dice: Prng,
     habit: Habit,
     village: u32,
     /// The village whose market this person visits.
@@ -39,18 +39,18 @@ pub(super) struct Mover {
     leaves_ms: u64,
 }
 
-fn middle(village: u32) -> Point {
-    let step = (APART_M * 100) as i64;
-    (i64::from(village % ROW) * step, i64::from(village / ROW) * step)
+fn village_centre(village: u32) -> Point {
+    let step = (VILLAGE_SPACING_M * 100) as i64;
+    (i64::from(village % VILLAGES_PER_ROW) * step, i64::from(village / VILLAGES_PER_ROW) * step)
 }
 
 impl Mover {
     /// Places node `number` in `village`.
     pub(super) fn new(seed: u64, number: u32, village: u32, habit: Habit, radio: &Radio) -> Self {
-        let mut dice = Dice::new(seed, Purpose::Movement(number));
+        let mut dice = Prng::new(seed, Purpose::Movement(number));
         let at = match habit {
-            Habit::Stays => middle(village),
-            _ => spot(&mut dice, village, radio),
+            Habit::Stays => village_centre(village),
+            _ => random_point(&mut dice, village, radio),
         };
         let leaves_ms = dice.between(0, 600_000);
         let (from, to, left_ms, arrives_ms) = (at, at, 0, 0);
@@ -77,9 +77,9 @@ impl Mover {
     }
 
     /// Returns the position at `now_ms`, which must not decrease between calls.
-    pub(super) fn at(&mut self, now_ms: u64, villages: u32, radio: &Radio) -> Point {
+    pub(super) fn position_at(&mut self, now_ms: u64, villages: u32, radio: &Radio) -> Point {
         if self.habit != Habit::Stays && now_ms >= self.leaves_ms {
-            self.leave(now_ms, villages, radio);
+            self.start_journey(now_ms, villages, radio);
         }
         if now_ms >= self.arrives_ms {
             return self.to;
@@ -90,7 +90,7 @@ impl Mover {
     }
 
     /// Picks the next destination and the length of the stay.
-    fn leave(&mut self, now_ms: u64, villages: u32, radio: &Radio) {
+    fn start_journey(&mut self, now_ms: u64, villages: u32, radio: &Radio) {
         let minute = 60_000;
         let (village, cm_per_s, stays_ms) = match self.habit {
             Habit::Stays => return,
@@ -109,7 +109,7 @@ impl Mover {
         };
         self.away = !self.away && village == self.market;
         self.from = self.to;
-        self.to = spot(&mut self.dice, village, radio);
+        self.to = random_point(&mut self.dice, village, radio);
         let way = distance_squared(self.from, self.to).isqrt();
         self.left_ms = now_ms;
         self.arrives_ms = now_ms + way * 1000 / cm_per_s;
@@ -117,8 +117,8 @@ impl Mover {
     }
 }
 
-fn spot(dice: &mut Dice, village: u32, radio: &Radio) -> Point {
-    let (x, y) = middle(village);
+fn random_point(dice: &mut Prng, village: u32, radio: &Radio) -> Point {
+    let (x, y) = village_centre(village);
     let reach = u64::from(radio.village_m) * 100;
     let mut off = || dice.below(2 * reach + 1) as i64 - reach as i64;
     (x + off(), y + off())

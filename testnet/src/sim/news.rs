@@ -3,7 +3,7 @@
 
 use super::event::Event;
 use super::identity::START;
-use super::people::Wish;
+use super::people::PendingCommand;
 use super::world::World;
 use hundi_engine::ask;
 use hundi_engine::{Command, LinkId, Peer};
@@ -15,7 +15,7 @@ use std::convert::Infallible;
 
 /// The last notification sent to a payee.
 #[derive(Clone, Debug)]
-pub(super) struct Sent {
+pub(super) struct SentNotice {
     bank: u32,
     payee: PublicKey,
     on: (u32, LinkId),
@@ -25,46 +25,46 @@ pub(super) struct Sent {
 
 impl World {
     /// Schedules a round of payee notifications on a gateway.
-    pub(super) fn tell_soon(&mut self, site: u32) {
+    pub(super) fn schedule_notices(&mut self, site: u32) {
         if self.scenario.visits {
             self.schedule.after(500, Event::Tells { site });
         }
     }
 
-    pub(super) fn tell_payees(&mut self, site: u32) {
+    pub(super) fn notify_payees(&mut self, site: u32) {
         let at = &self.nodes[site as usize];
-        let (Some(bank), Some(engine)) = (at.site, &at.device.engine) else { return };
+        let (Some(bank), Some(engine)) = (at.gateway_of, &at.device.engine) else { return };
         for peer in engine.peers() {
-            self.tell_payee(site, bank, &peer);
+            self.notify_payee(site, bank, &peer);
         }
     }
 
-    fn tell_payee(&mut self, site: u32, bank: u32, peer: &Peer) {
+    fn notify_payee(&mut self, site: u32, bank: u32, peer: &Peer) {
         let (network, now) = (self.network.id(), u64::from(START) + self.now_ms() / 1_000);
         let host = &mut self.hosts[bank as usize];
         // Send no notifications while writes are pending.
         let books = host.bank.as_ref().filter(|_| host.pending.is_empty());
         let (Some(books), Some(author)) = (books, peer.author) else { return };
         let Some(payee) = books.payee(&author) else { return };
-        if let Some((times, sent)) = host.sent.get(&author.key)
+        if let Some((times, sent)) = host.unacknowledged.get(&author.key)
             && sent.on == (site, peer.link)
         {
             if peer.told < *times {
                 return;
             }
-            host.journal.told.insert(author.key, sent.cursor.clone());
-            host.sent.remove(&author.key);
+            host.journal.notice_cursors.insert(author.key, sent.cursor.clone());
+            host.unacknowledged.remove(&author.key);
         }
         if peer.syncing || peer.in_sync.is_none() {
             return;
         }
-        let cursor = host.journal.told.get(&author.key);
+        let cursor = host.journal.notice_cursors.get(&author.key);
         let cursor = cursor.cloned().unwrap_or_default();
         let news = books.past().news(&network, &payee, &cursor);
         if news.paid.is_empty() {
-            host.journal.told.insert(author.key, news.cursor);
+            host.journal.notice_cursors.insert(author.key, news.cursor);
             return if news.more {
-                self.tell_soon(site)
+                self.schedule_notices(site)
             };
         }
         let record = |key: &_| Ok::<_, Infallible>(host.journal.record(key));
@@ -82,21 +82,25 @@ impl World {
         });
         let again: Vec<Input> = again.collect();
         if !again.is_empty() {
-            self.tell_soon(site);
+            self.schedule_notices(site);
         }
         for input in again {
-            self.ask_bank(bank, input);
+            self.send_to_bank(bank, input);
         }
         if told.items.is_empty() {
             return;
         }
         let command = Command::Tell(ask::Tell { link: peer.link, items: told.items });
         let (on, cursor) = ((site, peer.link), told.cursor);
-        self.command(site, command, Wish::Tell(Sent { bank, payee: author.key, on, cursor }));
+        self.command(
+            site,
+            command,
+            PendingCommand::Notify(SentNotice { bank, payee: author.key, on, cursor }),
+        );
     }
 
     /// Records a sent notification as unacknowledged. `times` counts the notifications on its link.
-    pub(super) fn has_told(&mut self, times: u64, sent: Sent) {
-        self.hosts[sent.bank as usize].sent.insert(sent.payee, (times, sent));
+    pub(super) fn record_sent_notice(&mut self, times: u64, sent: SentNotice) {
+        self.hosts[sent.bank as usize].unacknowledged.insert(sent.payee, (times, sent));
     }
 }

@@ -31,7 +31,7 @@ pub enum Pattern {
 impl Pattern {
     /// Returns each payment's size, in percent of the limit. After n unsettled payments, a payee
     /// accepts up to (10 - n) tenths of the limit, but at least three tenths.
-    fn hundredths(self) -> &'static [u64] {
+    fn percentages(self) -> &'static [u64] {
         match self {
             Self::Whole => &[100],
             Self::Divided => &[40, 25, 10, 10, 5, 5, 5],
@@ -89,12 +89,12 @@ impl Loss {
 /// Fails if an invariant is violated, or a payee refuses a payment that the rules allow.
 pub fn run(seed: u64, places: u32, pattern: Pattern) -> Result<Loss> {
     let mut mesh = Mesh::new(seed, places, pattern)?;
-    for (turn, hundredths) in pattern.hundredths().iter().enumerate() {
+    for (turn, hundredths) in pattern.percentages().iter().enumerate() {
         mesh.cheat_pays(turn as u32, LIMIT * hundredths / 100)?;
     }
-    mesh.all_places_meet()?;
+    mesh.heal_partitions()?;
     mesh.world.end_claims();
-    mesh.world.still_holds()?;
+    mesh.world.ensure_no_violation()?;
     mesh.loss(places, pattern)
 }
 
@@ -111,15 +111,15 @@ struct Mesh {
 
 impl Mesh {
     fn new(seed: u64, places: u32, pattern: Pattern) -> Result<Self> {
-        let payees = pattern.hundredths().len() as u32;
+        let payees = pattern.percentages().len() as u32;
         let parts = json!({
             "nodes": (places * (1 + payees)).max(2), "gateways": 1, "banks": 1, "minutes": 60,
             "expiry_minutes": 1_440, "claim_minutes": 10_080, "scope_bits": 0, "heals": false,
             "radio": { "loss_percent": 0 }, "faults": {}, "adversaries": [],
         });
         let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
-        let mut world = World::staged(seed, &scenario)?;
-        world.introduce_everybody();
+        let mut world = World::scripted(seed, &scenario)?;
+        world.distribute_bank_records();
         let mut mesh = Self { world, places, payees, accepted: Vec::new(), undecided: 0 };
         let original = mesh.cheat(0);
         for place in 0..places {
@@ -152,13 +152,13 @@ impl Mesh {
     /// Has the attacker pay the next payee in every partition at the same time.
     fn cheat_pays(&mut self, turn: u32, minor: u64) -> Result<()> {
         for place in 0..self.places {
-            self.world.ask(self.payee(place, turn), self.cheat(place), minor);
+            self.world.request_payment(self.payee(place, turn), self.cheat(place), minor);
         }
         for shown in self.world.read_requests() {
             self.world.pay(shown);
         }
-        self.world.pass(10_000);
-        self.world.still_holds()?;
+        self.world.run_for(10_000);
+        self.world.ensure_no_violation()?;
         let known: Vec<Hash> = self.accepted.iter().map(|(id, _)| *id).collect();
         let payments = self.world.truth.payments.iter();
         let fresh = payments.filter(|(id, it)| it.accepted_by.is_some() && !known.contains(id));
@@ -175,9 +175,9 @@ impl Mesh {
 
     /// Shuts down the attacker's phones, connects every payee to the gateway, and waits for the
     /// bank's decisions.
-    fn all_places_meet(&mut self) -> Result<()> {
+    fn heal_partitions(&mut self) -> Result<()> {
         for place in 0..self.places {
-            self.world.throw_away(self.cheat(place));
+            self.world.shut_down(self.cheat(place));
             // Relays carry few entries of a proven double spender, so each payee links directly to
             // the gateway.
             for payee in 0..self.payees {
@@ -185,8 +185,8 @@ impl Mesh {
             }
         }
         for _ in 0..SETTLES_MINUTES {
-            self.world.pass(60_000);
-            self.world.still_holds()?;
+            self.world.run_for(60_000);
+            self.world.ensure_no_violation()?;
             let open = self.accepted.iter().filter(|(id, _)| self.outcome(id).is_none());
             self.undecided = open.count() as u64;
             if self.undecided == 0 {

@@ -4,8 +4,8 @@
 use super::couriers::BOX;
 use super::event::Event;
 use super::movement::{Mover, Point, distance_squared};
-use super::random::Dice;
-use super::ways::Way;
+use super::random::Prng;
+use super::ways::Connectivity;
 use super::world::{Phase, World};
 use super::{Invariant, Violation};
 use hundi_engine::output::CloseReason;
@@ -15,13 +15,13 @@ use hundi_ledger::sync::TAG_ITEM;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of links per gateway.
-const SITE_LINKS_MAX: usize = 24;
+const GATEWAY_LINKS_MAX: usize = 24;
 /// Maximum send backlog on a link, in milliseconds. A link that exceeds it is dropped.
 const QUEUE_MS_MAX: u64 = 30_000;
 /// Minimum time between the starts of two links between the same nodes.
-const AGAIN_MS: u64 = 20_000;
+const RECONNECT_MS: u64 = 20_000;
 /// Capacity of a node's gossip deduplication set, which is cleared when full.
-const HEARD_MAX: usize = 4_096;
+const SEEN_GOSSIP_MAX: usize = 4_096;
 
 /// A link between two nodes. End 0 is the initiator.
 pub(super) struct Link {
@@ -41,15 +41,15 @@ pub(super) struct Link {
 }
 
 /// State of the simulated network: node positions, links and partitions.
-pub(super) struct Air {
-    pub(super) dice: Dice,
+pub(super) struct RadioState {
+    pub(super) dice: Prng,
     pub(super) movers: Vec<Mover>,
     pub(super) links: BTreeMap<u64, Link>,
     next: u64,
     cells: BTreeMap<(i64, i64), BTreeSet<u32>>,
     /// The grid cell of each node at its last scan.
     cell_of: Vec<Option<(i64, i64)>>,
-    met: BTreeMap<(u32, u32), u64>,
+    last_linked_ms: BTreeMap<(u32, u32), u64>,
     /// Each node's side of the network partition, while there is one.
     pub(super) sides: Option<Vec<bool>>,
     /// No node scans for peers before this time, such as during a night.
@@ -57,8 +57,8 @@ pub(super) struct Air {
     pub(super) jammed: bool,
 }
 
-impl Air {
-    pub(super) fn new(dice: Dice, movers: Vec<Mover>) -> Self {
+impl RadioState {
+    pub(super) fn new(dice: Prng, movers: Vec<Mover>) -> Self {
         let cell_of = vec![None; movers.len()];
         Self {
             dice,
@@ -67,18 +67,18 @@ impl Air {
             next: 0,
             cells: BTreeMap::new(),
             cell_of,
-            met: BTreeMap::new(),
+            last_linked_ms: BTreeMap::new(),
             sides: None,
             silent_until_ms: 0,
             jammed: false,
         }
     }
 
-    fn apart(&self, a: u32, b: u32) -> bool {
+    fn are_partitioned(&self, a: u32, b: u32) -> bool {
         self.sides.as_ref().is_some_and(|sides| sides[a as usize] != sides[b as usize])
     }
 
-    fn place(&mut self, node: u32, at: Point, cell_cm: i64) {
+    fn update_cell(&mut self, node: u32, at: Point, cell_cm: i64) {
         let cell = (at.0.div_euclid(cell_cm), at.1.div_euclid(cell_cm));
         let held = self.cell_of[node as usize].replace(cell);
         if held != Some(cell) {
@@ -90,7 +90,7 @@ impl Air {
     }
 
     /// Returns the other nodes in the 3 by 3 grid cells around `node`.
-    fn around(&self, node: u32) -> BTreeSet<u32> {
+    fn nearby_nodes(&self, node: u32) -> BTreeSet<u32> {
         let Some((x, y)) = self.cell_of[node as usize] else { return BTreeSet::new() };
         let cells = (x - 1..=x + 1).flat_map(|x| (y - 1..=y + 1).map(move |y| (x, y)));
         let inside = cells.filter_map(|cell| self.cells.get(&cell)).flatten();
@@ -112,7 +112,7 @@ impl World {
     fn position(&mut self, node: u32) -> Point {
         let now_ms = self.schedule.now_ms();
         let radio = &self.scenario.radio;
-        self.air.movers[node as usize].at(now_ms, radio.villages, radio)
+        self.radio.movers[node as usize].position_at(now_ms, radio.villages, radio)
     }
 
     /// Runs a radio scan: drops the links that are out of range, and connects to peers in range.
@@ -121,17 +121,17 @@ impl World {
         match self.phase {
             Phase::Storm => {}
             // Keep scheduling scans, because a scripted experiment may enable movement later.
-            Phase::Staged => return self.schedule.after(wait_ms, Event::Scan { node }),
+            Phase::Scripted => return self.schedule.after(wait_ms, Event::Scan { node }),
             _ => return,
         }
-        let way = self.node(node).way;
-        if way != Way::Village {
-            return self.goes_online(node, way);
+        let way = self.node(node).connectivity;
+        if way != Connectivity::Village {
+            return self.try_uplink(node, way);
         }
-        let wait_ms = self.air.dice.between(wait_ms / 2, wait_ms * 3 / 2);
-        let silent = self.air.silent_until_ms;
+        let wait_ms = self.radio.dice.between(wait_ms / 2, wait_ms * 3 / 2);
+        let silent = self.radio.silent_until_ms;
         if silent > self.now_ms() {
-            let late = self.air.dice.between(0, wait_ms);
+            let late = self.radio.dice.between(0, wait_ms);
             return self.schedule.at(silent + late, Event::Scan { node });
         }
         self.schedule.after(wait_ms, Event::Scan { node });
@@ -140,11 +140,11 @@ impl World {
         }
         let range_cm = i64::from(self.scenario.radio.range_m) * 100;
         let here = self.position(node);
-        self.air.place(node, here, range_cm);
+        self.radio.update_cell(node, here, range_cm);
         let reach = (range_cm * range_cm) as u64;
         let links: Vec<u64> = self.node(node).links.iter().copied().collect();
         for link in links {
-            let Some(other) = self.air.links.get(&link).map(|link| link.other(node)) else {
+            let Some(other) = self.radio.links.get(&link).map(|link| link.other(node)) else {
                 continue;
             };
             if distance_squared(here, self.position(other)) > reach {
@@ -152,11 +152,11 @@ impl World {
             }
         }
         let loss = u64::from(self.scenario.radio.loss_percent);
-        let loss = if self.air.jammed { 90 } else { loss };
-        for other in self.air.around(node) {
-            if self.may_meet(node, other)
+        let loss = if self.radio.jammed { 90 } else { loss };
+        for other in self.radio.nearby_nodes(node) {
+            if self.can_connect(node, other)
                 && distance_squared(here, self.position(other)) <= reach
-                && !self.air.dice.percent(loss)
+                && !self.radio.dice.percent(loss)
             {
                 self.connect(node, other);
             }
@@ -166,17 +166,17 @@ impl World {
     fn has_room(&self, node: u32) -> bool {
         let at = &self.nodes[node as usize];
         let phone = self.scenario.radio.links_max as usize;
-        at.links.len() < if at.site.is_some() { SITE_LINKS_MAX } else { phone }
+        at.links.len() < if at.gateway_of.is_some() { GATEWAY_LINKS_MAX } else { phone }
     }
 
-    pub(super) fn may_meet(&self, a: u32, b: u32) -> bool {
+    pub(super) fn can_connect(&self, a: u32, b: u32) -> bool {
         let pair = (a.min(b), a.max(b));
-        let met = self.air.met.get(&pair);
+        let met = self.radio.last_linked_ms.get(&pair);
         let links = &self.nodes[a as usize].links;
-        let linked = links.iter().filter_map(|link| self.air.links.get(link));
+        let linked = links.iter().filter_map(|link| self.radio.links.get(link));
         self.nodes[b as usize].device.is_up()
-            && !self.air.apart(a, b)
-            && met.is_none_or(|met| met + AGAIN_MS <= self.schedule.now_ms())
+            && !self.radio.are_partitioned(a, b)
+            && met.is_none_or(|met| met + RECONNECT_MS <= self.schedule.now_ms())
             && !linked.into_iter().any(|link| link.other(a) == b)
             && self.has_room(a)
             && self.has_room(b)
@@ -185,7 +185,7 @@ impl World {
     /// Opens a Wi-Fi or Bluetooth link with random latency and duration between two nodes in range.
     fn connect(&mut self, a: u32, b: u32) {
         let radio = self.scenario.radio;
-        let dice = &mut self.air.dice;
+        let dice = &mut self.radio.dice;
         let wifi = dice.percent(u64::from(radio.wifi_percent));
         let (latency_ms, bytes_per_s, lasts_ms) = if wifi {
             (dice.between(2, 15), 1_000_000, dice.between(60_000, 1_200_000))
@@ -208,10 +208,10 @@ impl World {
         latency_ms: u64,
         bytes_per_s: u64,
     ) -> u64 {
-        self.air.next += 1;
+        self.radio.next += 1;
         self.counters.contacts += 1;
-        let id = self.air.next;
-        let handshake_hash = self.air.dice.bytes();
+        let id = self.radio.next;
+        let handshake_hash = self.radio.dice.bytes();
         let (up, free_ms, since_ms) = ([false; 2], [0; 2], self.schedule.now_ms());
         let link = Link {
             ends,
@@ -224,9 +224,9 @@ impl World {
             free_ms,
             since_ms,
         };
-        self.air.links.insert(id, link);
+        self.radio.links.insert(id, link);
         let [a, b] = ends;
-        self.air.met.insert((a.min(b), a.max(b)), self.schedule.now_ms());
+        self.radio.last_linked_ms.insert((a.min(b), a.max(b)), self.schedule.now_ms());
         for node in ends {
             self.node(node).links.insert(id);
         }
@@ -239,13 +239,14 @@ impl World {
     /// Opens an internet link from a phone to a gateway.
     pub(super) fn begin_uplink(&mut self, phone: u32, site: u32, latency_ms: u64) -> u64 {
         let id = self.begin_link([phone, site], false, latency_ms, 250_000);
-        let is_own = self.nodes[site as usize].site == Some(phone % u32::from(self.scenario.banks));
-        self.air.links.entry(id).and_modify(|link| link.is_uplink = is_own);
+        let is_own =
+            self.nodes[site as usize].gateway_of == Some(phone % u32::from(self.scenario.banks));
+        self.radio.links.entry(id).and_modify(|link| link.is_uplink = is_own);
         id
     }
 
     pub(super) fn link_up(&mut self, id: u64, end: u8) {
-        let Some(link) = self.air.links.get_mut(&id) else { return };
+        let Some(link) = self.radio.links.get_mut(&id) else { return };
         link.up[usize::from(end)] = true;
         let node = link.ends[usize::from(end)];
         let (handshake_hash, gossip) = (link.handshake_hash, link.gossip);
@@ -258,13 +259,13 @@ impl World {
         self.assign_role(node, id, other, is_uplink);
         let input = Input::LinkUp { link: LinkId(id), handshake_hash, initiator: end == 0, kind };
         self.input(node, input);
-        self.scheme_on_link(node, id);
+        self.adversary_link_up(node, id);
     }
 
     /// Drops a link, losing any frames in flight.
     pub(super) fn drop_link(&mut self, id: u64) {
-        let Some(link) = self.air.links.remove(&id) else { return };
-        self.note_contact(id, &link);
+        let Some(link) = self.radio.links.remove(&id) else { return };
+        self.record_contact(id, &link);
         for (end, node) in link.ends.into_iter().enumerate() {
             self.node(node).links.remove(&id);
             if link.up[end] && self.node(node).device.is_up() {
@@ -276,22 +277,22 @@ impl World {
     /// Closes a link at a node's request. Closing it for misbehaviour is a violation if both nodes
     /// are honest.
     pub(super) fn close(&mut self, node: u32, id: u64, reason: CloseReason) {
-        let other = self.air.links.get(&id).map(|link| link.other(node));
+        let other = self.radio.links.get(&id).map(|link| link.other(node));
         if let Some(other) = other
             && reason == CloseReason::Misbehaviour
             && self.node(node).is_honest()
             && self.node(other).is_honest()
         {
             let what = format!("node {node} lets node {other} go for misbehaviour");
-            self.violated(Invariant::NoFraming, what);
+            self.report_violation(Invariant::NoFraming, what);
         }
         self.drop_link(id);
     }
 
     /// Checks an outgoing frame, lets an adversarial sender rewrite it, and transmits the result.
     pub(super) fn send(&mut self, node: u32, id: u64, bytes: Vec<u8>) {
-        self.leaves(node, &bytes);
-        for bytes in self.scheme_on_sending(node, bytes) {
+        self.check_outgoing_frame(node, &bytes);
+        for bytes in self.adversary_rewrite_frame(node, bytes) {
             self.transmit(node, id, bytes);
         }
     }
@@ -299,8 +300,8 @@ impl World {
     /// Queues a frame on a link. Frames arrive intact and in order, unless the link drops first.
     pub(super) fn transmit(&mut self, node: u32, id: u64, bytes: Vec<u8>) {
         let now_ms = self.now_ms();
-        self.witness_frame(node, &bytes);
-        let Some(link) = self.air.links.get_mut(&id) else { return };
+        self.record_frame(node, &bytes);
+        let Some(link) = self.radio.links.get_mut(&id) else { return };
         let end = link.end_of(node);
         let takes_ms = bytes.len() as u64 * 1_000 / link.bytes_per_s;
         let free_ms = link.free_ms[end].max(now_ms) + takes_ms;
@@ -316,13 +317,14 @@ impl World {
     }
 
     pub(super) fn frame_arrives(&mut self, id: u64, end: u8, bytes: Vec<u8>) {
-        let Some(link) = self.air.links.get(&id) else { return };
+        let Some(link) = self.radio.links.get(&id) else { return };
         let node = link.ends[usize::from(end)];
-        if bytes.strip_prefix(&[TAG_ITEM]).is_some_and(|item| self.is_swallowed(node, item)) {
+        if bytes.strip_prefix(&[TAG_ITEM]).is_some_and(|item| self.is_dropped_by_canary(node, item))
+        {
             return;
         }
         if let Some(stage) =
-            self.stage.as_mut().filter(|_| end == 0 && ParcelReceiver::is_piece(&bytes))
+            self.script.as_mut().filter(|_| end == 0 && ParcelReceiver::is_piece(&bytes))
         {
             stage.parcel = stage.receiving.take(&bytes);
             return;
@@ -332,13 +334,13 @@ impl World {
 
     /// Gossips an item on every gossip link of `node`, except the link that it came `from`.
     pub(super) fn publish(&mut self, node: u32, bytes: &[u8], from: Option<u64>) {
-        self.leaves_as_item(node, bytes);
-        self.witness_item(node, bytes);
+        self.check_outgoing_item(node, bytes);
+        self.record_item(node, bytes);
         let links: Vec<u64> = self.node(node).links.iter().copied().collect();
         for id in links.into_iter().filter(|id| Some(*id) != from) {
-            let Some(link) = self.air.links.get(&id).filter(|link| link.gossip) else { continue };
+            let Some(link) = self.radio.links.get(&id).filter(|link| link.gossip) else { continue };
             let (end, latency_ms) = (1 - link.end_of(node) as u8, link.latency_ms);
-            let dice = &mut self.air.dice;
+            let dice = &mut self.radio.dice;
             let copies = match dice.below(100) {
                 lost if lost < u64::from(self.scenario.radio.loss_percent) => 0,
                 twice if twice >= 95 => 2,
@@ -355,9 +357,9 @@ impl World {
     }
 
     pub(super) fn gossip_arrives(&mut self, id: u64, end: u8, bytes: Vec<u8>) {
-        let Some(link) = self.air.links.get(&id) else { return };
+        let Some(link) = self.radio.links.get(&id) else { return };
         let node = link.ends[usize::from(end)];
-        if self.is_swallowed(node, &bytes) {
+        if self.is_dropped_by_canary(node, &bytes) {
             return;
         }
         if let Some(engine) =
@@ -373,10 +375,10 @@ impl World {
         }
         let name = *blake3::hash(&bytes).as_bytes();
         let at = self.node(node);
-        if at.heard.len() >= HEARD_MAX {
-            at.heard.clear();
+        if at.seen_gossip.len() >= SEEN_GOSSIP_MAX {
+            at.seen_gossip.clear();
         }
-        if !at.device.is_up() || !at.heard.insert(name) {
+        if !at.device.is_up() || !at.seen_gossip.insert(name) {
             return;
         }
         at.commands += 1;
@@ -385,9 +387,9 @@ impl World {
         self.input(node, Input::Gossip { handle, bytes });
     }
 
-    pub(super) fn gossip_judged(&mut self, node: u32, handle: u64, verdict: Acceptance) {
+    pub(super) fn handle_gossip_verdict(&mut self, node: u32, handle: u64, verdict: Acceptance) {
         let Some((link, bytes)) = self.node(node).waiting.remove(&handle) else { return };
-        let from = self.air.links.get(&link).map(|link| link.other(node));
+        let from = self.radio.links.get(&link).map(|link| link.other(node));
         match verdict {
             Acceptance::Accept => self.publish(node, &bytes, Some(link)),
             Acceptance::Ignore => {}
@@ -405,7 +407,7 @@ impl World {
 
     /// Returns the node at the other end of `link`.
     pub(super) fn peer(&self, node: u32, link: u64) -> Option<u32> {
-        self.air.links.get(&link).map(|link| link.other(node))
+        self.radio.links.get(&link).map(|link| link.other(node))
     }
 
     /// Drops all links of a node, losing any frames in flight.
@@ -415,11 +417,11 @@ impl World {
     }
 
     /// Returns the nodes within radio range of `node`.
-    pub(super) fn near(&mut self, node: u32) -> Vec<u32> {
+    pub(super) fn nodes_in_range(&mut self, node: u32) -> Vec<u32> {
         let range_cm = i64::from(self.scenario.radio.range_m) * 100;
         let here = self.position(node);
         let mut near = Vec::new();
-        for other in self.air.around(node) {
+        for other in self.radio.nearby_nodes(node) {
             if distance_squared(here, self.position(other)) <= (range_cm * range_cm) as u64 {
                 near.push(other);
             }

@@ -74,9 +74,9 @@ impl Purpose {
 
 /// A deterministic stream of pseudorandom numbers.
 #[derive(Clone, Debug)]
-pub(super) struct Dice(ChaCha8Rng);
+pub(super) struct Prng(ChaCha8Rng);
 
-impl Dice {
+impl Prng {
     /// Derives the stream for `purpose` from the run's seed.
     pub(super) fn new(seed: u64, purpose: Purpose) -> Self {
         let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
@@ -119,8 +119,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn streams_follow_from_seed_and_purpose_alone() {
-        let first = |seed, purpose| Dice::new(seed, purpose).bytes();
+    fn streams_depend_only_on_seed_and_purpose() {
+        let first = |seed, purpose| Prng::new(seed, purpose).bytes();
         assert_eq!(first(1, Purpose::Radio), first(1, Purpose::Radio));
         assert_ne!(first(1, Purpose::Radio), first(2, Purpose::Radio));
         assert_ne!(first(1, Purpose::Radio), first(1, Purpose::People));

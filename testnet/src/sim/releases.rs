@@ -1,7 +1,7 @@
 //! Mixed software releases: selects the nodes that use the earlier protocol, which lacks alert sync
 //! and gateway filtering, and configures the others. [`compare`] measures the effect on payees.
 
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::scenario::Scenario;
 use super::world::World;
 use anyhow::{Context, Result};
@@ -40,10 +40,10 @@ impl Releases {
 
     /// Picks a random mix of releases. Scenarios without bank visits get no villages, which keeps
     /// older recorded runs reproducible.
-    pub(super) fn drawn(seed: u64, scenario: &Scenario) -> Self {
+    pub(super) fn random(seed: u64, scenario: &Scenario) -> Self {
         let mixes = [Self::CURRENT, Self::CURRENT, Self::MIXED, Self::new(50, 50)];
-        let mix = Dice::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
-        let has_villages = scenario.visits && Dice::new(seed, Purpose::Villages).percent(40);
+        let mix = Prng::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
+        let has_villages = scenario.visits && Prng::new(seed, Purpose::Villages).percent(40);
         Self { has_villages, ..mix }
     }
 
@@ -61,7 +61,7 @@ impl Releases {
             None => self.earlier_phones_percent,
         };
         match gateway_of {
-            _ if Dice::new(seed, Purpose::Release(node)).percent(percent) => {
+            _ if Prng::new(seed, Purpose::Release(node)).percent(percent) => {
                 Control::EarlierRelease
             }
             Some(bank) => Control::Filter { bank, full_sync: FullSync::default() },
@@ -83,13 +83,13 @@ impl World {
     pub(super) fn control(&mut self, node: u32, control: Control) {
         let now_ms = self.now_ms();
         let actions = self.nodes[node as usize].device.control(now_ms, control, &mut self.trace);
-        self.carry_out(node, actions);
+        self.execute_actions(node, actions);
     }
 
     /// Sets the peer's role on a new link. Gateways list each other as trusted peers, and those on
     /// the current release also prove their keys.
     pub(super) fn assign_role(&mut self, node: u32, link: u64, other: u32, is_uplink: bool) {
-        let sites = [node, other].map(|it| self.nodes[it as usize].site);
+        let sites = [node, other].map(|it| self.nodes[it as usize].gateway_of);
         let role = match sites {
             _ if self.is_earlier_release(node) => return,
             [Some(_), Some(_)] if self.is_earlier_release(other) => LinkRole::Listed,
@@ -137,17 +137,17 @@ pub(crate) fn compare(
     total: &mut PayeeOutcomes,
 ) -> Result<()> {
     let mut world = World::with_releases(seed, scenario.clone(), None, releases)?;
-    super::live(&mut world);
+    super::run_all_phases(&mut world);
     add_outcomes(&world, total).with_context(|| format!("seed {seed} with {releases:?}"))
 }
 
 /// Adds the payees' outcomes of a finished run to `total`.
 pub(super) fn add_outcomes(world: &World, total: &mut PayeeOutcomes) -> Result<()> {
-    world.still_holds()?;
+    world.ensure_no_violation()?;
     for (id, payment) in &world.truth.payments {
         let is_honest = payment.payee.is_some_and(|it| world.nodes[it as usize].is_honest());
         let at = world.hosts.iter().position(|host| host.number == payment.author.bank);
-        let Some(at) = at.filter(|_| is_honest && payment.pays && !payment.refused) else {
+        let Some(at) = at.filter(|_| is_honest && payment.is_payment && !payment.refused) else {
             continue;
         };
         let books = &world.truth.books[at];

@@ -6,7 +6,7 @@ use super::canary::Bug;
 use super::event::Event;
 use super::scenario::Scenario;
 use super::world::World;
-use super::{Run, Violation, finish, live};
+use super::{Run, Violation, finish, run_all_phases};
 use anyhow::{Context, Result, ensure};
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
@@ -32,10 +32,10 @@ pub(super) struct Step {
 }
 
 /// Whether events are being recorded or compared with a recording.
-pub(super) enum Watch {
+pub(super) enum ReplayMode {
     Record(Vec<Step>),
     /// Compares each event with the recording, and stops after event `until`.
-    Follow {
+    Compare {
         steps: Vec<Step>,
         until: u64,
     },
@@ -59,10 +59,10 @@ pub struct Followed {
 /// As for [`super::run`].
 pub fn record(seed: u64, scenario: &Scenario, canary: Option<Bug>) -> Result<(Run, String)> {
     let mut world = World::new(seed, scenario.clone(), canary)?;
-    world.watch = Some(Watch::Record(Vec::new()));
-    let _facts = live(&mut world);
+    world.replay_mode = Some(ReplayMode::Record(Vec::new()));
+    let _facts = run_all_phases(&mut world);
     let mut text = serde_json::to_string(&Heading { seed, scenario: scenario.clone() })?;
-    if let Some(Watch::Record(steps)) = world.watch.take() {
+    if let Some(ReplayMode::Record(steps)) = world.replay_mode.take() {
         for step in steps {
             write!(text, "\n{}", serde_json::to_string(&step)?)?;
         }
@@ -90,27 +90,27 @@ pub fn replay(
     let mut world = World::new(heading.seed, heading.scenario, canary)?;
     let count = world.nodes.len() as u32;
     ensure!(node.is_none_or(|node| node < count), "nodes are numbered from 0 to {}", count - 1);
-    world.watch = Some(Watch::Follow { steps, until });
-    let _facts = live(&mut world);
+    world.replay_mode = Some(ReplayMode::Compare { steps, until });
+    let _facts = run_all_phases(&mut world);
     let shown = node.map_or(0..count, |node| node..node + 1);
     Ok(Followed {
         events: world.trace.events(),
         differs: world.differs,
-        nodes: shown.map(|node| world.show(node)).collect(),
+        nodes: shown.map(|node| world.describe_node(node)).collect(),
         violation: world.violation,
     })
 }
 
 impl World {
     /// Records the event that was just processed, or compares it with the recording.
-    pub(super) fn watched(&mut self, what: Option<String>) {
+    pub(super) fn record_or_compare(&mut self, what: Option<String>) {
         let Some(what) = what else { return };
         let digest = HEXLOWER.encode(&self.trace.digest()[..8]);
         let (event, at_ms) = (self.trace.events(), self.now_ms());
         let step = Step { event, at_ms, what, digest };
-        match &mut self.watch {
-            Some(Watch::Record(steps)) => steps.push(step),
-            Some(Watch::Follow { steps, until }) => {
+        match &mut self.replay_mode {
+            Some(ReplayMode::Record(steps)) => steps.push(step),
+            Some(ReplayMode::Compare { steps, until }) => {
                 // The recording omits setup events, so it does not start at event 1.
                 let first = steps.first().map_or(event, |first| first.event);
                 let held = steps.get((event - first.min(event)) as usize);
@@ -126,13 +126,13 @@ impl World {
     /// Returns an event's description for the recording, or `None` if the run is neither recorded
     /// nor replayed.
     pub(super) fn caption(&self, event: &Event) -> Option<String> {
-        self.watch.as_ref()?;
+        self.replay_mode.as_ref()?;
         let text = format!("{event:?}");
         Some(text.chars().take(120).collect())
     }
 
     /// Returns a node's state as JSON, for debugging.
-    fn show(&self, node: u32) -> Value {
+    fn describe_node(&self, node: u32) -> Value {
         let at = &self.nodes[node as usize];
         let device = &at.device;
         let engine = device.engine.as_ref();
@@ -149,10 +149,10 @@ impl World {
             })
             .collect();
         json!({
-            "node": node, "gateway": at.site.is_some(), "adversary": at.scheme,
+            "node": node, "gateway": at.gateway_of.is_some(), "adversary": at.adversary,
             "author": device.identity.map(|it| it.author().to_string()),
             "up": device.is_up(), "life": device.life, "unsynced": device.disk.unsynced(),
-            "clock_ms": device.clock.shows(self.now_ms()), "links_to": links,
+            "clock_ms": device.clock.local_time_ms(self.now_ms()), "links_to": links,
             "status": engine.map(|engine| format!("{:?}", engine.status())),
             "payments": payments,
         })

@@ -8,10 +8,10 @@
 
 mod operations;
 
-pub(super) use operations::File;
+pub(super) use operations::OperationsFile;
 
 use super::Invariant;
-use super::check::Books;
+use super::check::ObservedJournal;
 use super::event::Event;
 use super::identity::START;
 use super::world::World;
@@ -26,47 +26,47 @@ const RESUMES_MAX: u32 = 100_000;
 
 impl World {
     /// Backs up a bank's journal and the disk of the gateway that hosts it.
-    pub(super) fn copy_books(&mut self, bank: u32) {
+    pub(super) fn back_up_bank(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         let image = self.nodes[bank as usize].device.disk.image();
-        host.copy = Some((host.durable(), image));
+        host.backup = Some((host.durable(), image));
     }
 
     /// Crashes a bank, and replaces its journal and its gateway's disk with the backup.
-    pub(super) fn restore_books(&mut self, bank: u32) {
-        let copy = self.hosts[bank as usize].copy.take();
+    pub(super) fn restore_backup(&mut self, bank: u32) {
+        let copy = self.hosts[bank as usize].backup.take();
         let Some((books, image)) = copy.filter(|_| self.is_stormy()) else { return };
         self.crash(bank);
         self.truth.contradicting.insert(self.hosts[bank as usize].number);
         self.node(bank).device.replace_disk(image);
-        let newer = self.replace_books(bank, books);
+        let newer = self.replace_journal(bank, books);
         // In half of the cases the backup was started by mistake, and the newer journal is found
         // again.
-        let found = self.disks[bank as usize].percent(50);
+        let found = self.disk_rngs[bank as usize].percent(50);
         self.hosts[bank as usize].newer = found.then_some(newer);
         self.counters.restored += 1;
     }
 
     /// Replaces the journal with its last backup, and rebuilds it immediately.
-    pub(super) fn recover_books(&mut self, bank: u32) {
-        let Some((books, _)) = self.hosts[bank as usize].copy.clone() else { return };
+    pub(super) fn restore_and_rebuild(&mut self, bank: u32) {
+        let Some((books, _)) = self.hosts[bank as usize].backup.clone() else { return };
         self.bank_synced(bank, self.hosts[bank as usize].life);
         self.crash_bank(bank);
         self.truth.contradicting.insert(self.hosts[bank as usize].number);
-        self.replace_books(bank, books);
+        self.replace_journal(bank, books);
         self.start_bank(bank);
-        self.rebuild_books(bank);
+        self.rebuild_journal(bank);
     }
 
-    fn replace_books(&mut self, bank: u32, books: super::bank::Journal) -> super::bank::Journal {
+    fn replace_journal(&mut self, bank: u32, books: super::bank::Journal) -> super::bank::Journal {
         let host = &mut self.hosts[bank as usize];
-        let replaced = host.replace_books(books);
-        let mut books = Books::new(self.network.id(), host.number);
+        let replaced = host.replace_journal(books);
+        let mut books = ObservedJournal::new(self.network.id(), host.number);
         // Set this before replaying, because the copy may itself have paid entries that an earlier
         // journal settled.
         let former = &self.truth.books[bank as usize];
         books.losses.settled_before = &former.losses.settled_before | &former.settled;
-        books.lacking =
+        books.missing_operations =
             host.file.as_ref().map_or_else(Default::default, |it| it.references.clone());
         for event in host.events() {
             books.feed(event, &self.network.id());
@@ -74,8 +74,8 @@ impl World {
         let former = std::mem::replace(&mut self.truth.books[bank as usize], books);
         let books = &mut self.truth.books[bank as usize];
         let lost = former.outcomes.keys().filter(|id| !books.outcomes.contains_key(*id));
-        self.truth.taken_back.extend(lost.copied());
-        self.truth.taken_back.extend(former.settled.difference(&books.settled).copied());
+        self.truth.rolled_back.extend(lost.copied());
+        self.truth.rolled_back.extend(former.settled.difference(&books.settled).copied());
         replaced
     }
 
@@ -85,33 +85,33 @@ impl World {
         if !std::mem::replace(&mut host.operator_called, true) {
             let soonest_ms =
                 if self.scenario.ways.cash > 0 { OPERATOR_MS / 5 } else { OPERATOR_MS };
-            let wait_ms = host.operator.between(soonest_ms, OPERATOR_MS);
+            let wait_ms = host.operator_rng.between(soonest_ms, OPERATOR_MS);
             self.schedule.after(wait_ms, Event::Operator { bank });
         }
     }
 
     /// Recovers a halted bank. Puts the newer journal back if there is one, rebuilds if the
     /// operations file is ahead, and otherwise resumes until the bank stays running.
-    pub(super) fn operator_comes(&mut self, bank: u32) {
+    pub(super) fn recover_halted_bank(&mut self, bank: u32) {
         self.hosts[bank as usize].operator_called = false;
         if !self.hosts[bank as usize].is_stopped() {
             return;
         }
         if let Some(newer) = self.hosts[bank as usize].newer.take() {
             let durable = self.hosts[bank as usize].crash(usize::MAX);
-            self.books_events(bank, &durable);
-            self.replace_books(bank, newer);
+            self.check_committed(bank, &durable);
+            self.replace_journal(bank, newer);
             return self.start_bank(bank);
         }
         if self.hosts[bank as usize].is_behind() {
-            return self.rebuild_books(bank);
+            return self.rebuild_journal(bank);
         }
         self.record_resumption(bank);
         for _ in 0..RESUMES_MAX {
-            self.ask_bank(bank, Input::Resume);
+            self.send_to_bank(bank, Input::Resume);
             for site in 0..self.scenario.gateways {
-                if self.node(site).site == Some(bank) {
-                    self.look_at_everything(site);
+                if self.node(site).gateway_of == Some(bank) {
+                    self.submit_stored_items(site);
                 }
             }
             if !self.hosts[bank as usize].is_stopped() {
@@ -131,7 +131,7 @@ impl World {
         let is_running = host.bank.is_some() && !host.is_stopped();
         let Some(at) = host.resumed_at.filter(|_| is_running) else { return };
         for site in 0..self.scenario.gateways {
-            if self.node(site).site == Some(bank) && !self.is_earlier_release(site) {
+            if self.node(site).gateway_of == Some(bank) && !self.is_earlier_release(site) {
                 self.control(site, Control::Restored { at });
             }
         }
@@ -139,19 +139,19 @@ impl World {
 
     /// Rebuilds the journal from the gateways' stored items and the operations file. During the
     /// fault phase the file may be unavailable, and the bank must then halt again.
-    fn rebuild_books(&mut self, bank: u32) {
+    fn rebuild_journal(&mut self, bank: u32) {
         let durable = self.hosts[bank as usize].crash(usize::MAX);
-        self.books_events(bank, &durable);
-        let sites = self.nodes.iter().filter(|node| node.site == Some(bank));
+        self.check_committed(bank, &durable);
+        let sites = self.nodes.iter().filter(|node| node.gateway_of == Some(bank));
         let images: Vec<_> = sites.map(|node| node.device.disk.image()).collect();
         let items = images.iter().flat_map(|image| image.every_item());
         let items: Vec<_> = items.map(|(_, item)| item.to_vec()).collect();
         let (now_ms, is_stormy) = (self.now_ms(), self.is_stormy());
         let host = &mut self.hosts[bank as usize];
         if let Err(error) = host.start() {
-            return self.violated(Invariant::Durable, format!("bank {bank}: {error:#}"));
+            return self.report_violation(Invariant::Durable, format!("bank {bank}: {error:#}"));
         }
-        let is_away = is_stormy && host.operator.percent(50);
+        let is_away = is_stormy && host.operator_rng.percent(50);
         let file = host.file.clone().filter(|_| !is_away).unwrap_or_default();
         host.rebuild(now_ms, &items, &file, &mut self.trace);
         let life = host.life;

@@ -4,7 +4,7 @@
 //! It uses the real bank, including renewals and the loss rule, and signs every payment. The people
 //! and their phones are synthetic; see `docs/internals/simulator.md` for what the results can show.
 
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use crate::town::process::check_interrupted;
 use crate::town::report::{Report, Table};
 use anyhow::{Context, Result};
@@ -111,7 +111,7 @@ pub fn compare(people: u32, seed: u64, file: Option<&Path>) -> Result<Report> {
 /// A simulated customer. Each has its own PRNG, so that its demand does not depend on the limit
 /// policy.
 struct Citizen {
-    dice: Dice,
+    dice: Prng,
     phone: Person,
     life: AccountHistory,
     /// Mean hours between contacts with the bank, and between payments.
@@ -119,7 +119,7 @@ struct Citizen {
     /// Typical payment amount, in major units.
     usual: u64,
     /// When the customer double-spends, if ever.
-    strikes: Option<u64>,
+    cheats_at: Option<u64>,
     next_contact: u64,
     /// The spending grants known to the phone. `unsent` holds the entries signed since its last
     /// contact.
@@ -131,7 +131,7 @@ impl Citizen {
     /// Creates a random customer. One in twelve double-spends. Of those, 60% join for that purpose
     /// and act early, with low verification tiers; the rest look ordinary, but half have an earlier
     /// dispute. One in ten of all other customers has a dispute.
-    fn new(mut dice: Dice, phone: Person) -> Self {
+    fn new(mut dice: Prng, phone: Person) -> Self {
         let since = START + dice.below(24 * DAYS.0) * HOUR;
         let (is_cheat, is_quick) = (dice.below(12) == 0, dice.percent(60));
         let is_quick = is_cheat && is_quick;
@@ -165,7 +165,7 @@ impl Citizen {
             life,
             every_h,
             usual,
-            strikes,
+            cheats_at: strikes,
             next_contact: since,
             grants: Vec::new(),
             unsent: Vec::new(),
@@ -174,7 +174,7 @@ impl Citizen {
 
     /// Returns each usable grant of the offline limit, with its remaining amount. Using the newer
     /// grant ends the older one.
-    fn halves(&self, now: u64) -> Vec<(Serial, u64)> {
+    fn usable_grants(&self, now: u64) -> Vec<(Serial, u64)> {
         let reached = self.phone.log.last().map_or(Serial::ENROLMENT, |it| it.serial);
         let live =
             self.grants.iter().filter(|it| it.serial >= reached && u64::from(it.expiry) >= now);
@@ -186,7 +186,7 @@ impl Citizen {
     /// Signs a payment, split across both grants if necessary. Returns its parts, or none if the
     /// balance is too low.
     fn pay(&mut self, shop: Payee, mut minor: u64, now: u64) -> Vec<(Hash, u64)> {
-        let halves = self.halves(now);
+        let halves = self.usable_grants(now);
         if halves.iter().map(|(_, left)| left).sum::<u64>() < minor {
             return Vec::new();
         }
@@ -205,14 +205,14 @@ impl Citizen {
 }
 
 /// The real bank, with its keys, entropy source and clock.
-struct Counter {
+struct BankDriver {
     bank: Bank,
     keys: Keys,
-    dice: Dice,
+    dice: Prng,
     now: u64,
 }
 
-impl Counter {
+impl BankDriver {
     fn handle(&mut self, input: Input) -> Result<()> {
         Ok(self.bank.handle(self.now, self.dice.bytes(), input, &self.keys).map(drop)?)
     }
@@ -234,7 +234,7 @@ impl Counter {
 
     /// Syncs a phone with the bank: switches to the newer grant if the older is in use or expires
     /// soon, submits the signed entries, and renews the limit.
-    fn meet(&mut self, who: &mut Citizen, limits: Limits) -> Result<()> {
+    fn sync_phone(&mut self, who: &mut Citizen, limits: Limits) -> Result<()> {
         if let [.., older, newer] = &who.grants[..] {
             let is_begun = !who.phone.log.spent_total(older.serial).is_zero();
             let has_gone_on = who.phone.log.last().is_some_and(|it| it.serial == newer.serial);
@@ -281,15 +281,15 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
         Person::of_seed(
             network.id(),
             secrets.sealing().public(),
-            Dice::new(seed, Purpose::Key(number)).bytes(),
+            Prng::new(seed, Purpose::Key(number)).bytes(),
         )
     };
     let bank =
         Bank::new(network.clone(), BANK, Profile::default()).context("the network has its bank")?;
-    let mut bank = Counter {
+    let mut bank = BankDriver {
         bank,
         keys: secrets.keys(),
-        dice: Dice::new(seed, Purpose::Entropy(0)),
+        dice: Prng::new(seed, Purpose::Entropy(0)),
         now: START,
     };
     secrets.founding(&network.id()).into_iter().try_for_each(|input| bank.handle(input))?;
@@ -297,7 +297,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
     shops.iter().try_for_each(|shop| bank.enrol(shop))?;
     let shops: Vec<Payee> = shops.iter().map(Payee::from).collect();
     let mut town: Vec<Citizen> = (0..people)
-        .map(|it| Citizen::new(Dice::new(seed, Purpose::Movement(it)), phone(it)))
+        .map(|it| Citizen::new(Prng::new(seed, Purpose::Movement(it)), phone(it)))
         .collect();
     let (mut outcome, mut promised, end) = (Outcome::default(), Vec::new(), START + DAYS.0 * DAY);
     for now in (START..end + DAYS.1 * DAY).step_by(HOUR as usize) {
@@ -305,19 +305,19 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
         bank.now = now;
         bank.handle(Input::Tick)?;
         for who in town.iter_mut().filter(|it| {
-            (it.life.since..end).contains(&now) && it.strikes.is_none_or(|at| now <= at)
+            (it.life.since..end).contains(&now) && it.cheats_at.is_none_or(|at| now <= at)
         }) {
             if now == who.life.since {
                 bank.enrol(&who.phone)?;
             }
             // A double spender renews its limit just before the attack.
-            if now == who.next_contact || who.strikes == Some(now) {
-                bank.meet(who, limits)?;
+            if now == who.next_contact || who.cheats_at == Some(now) {
+                bank.sync_phone(who, limits)?;
                 who.next_contact +=
                     who.dice.between(who.every_h.0 / 2, who.every_h.0 * 3 / 2) * HOUR;
             }
-            let in_hand: u64 = who.halves(now).iter().map(|(_, left)| left).sum();
-            if who.strikes == Some(now) {
+            let in_hand: u64 = who.usable_grants(now).iter().map(|(_, left)| left).sum();
+            if who.cheats_at == Some(now) {
                 let copy = who.phone.log.clone();
                 for shop in &shops {
                     who.phone.log = copy.clone();
@@ -342,7 +342,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
                 has_arrived: true,
                 by: PaymentSource::Phone(id.0),
             }));
-            if who.strikes.is_none() {
+            if who.cheats_at.is_none() {
                 outcome.hours += 1;
                 outcome.without += u64::from(in_hand < UNIT);
                 outcome.wanted += u64::from(wants.is_some());

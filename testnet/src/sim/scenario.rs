@@ -3,7 +3,7 @@
 
 use super::adversary::Kind as Adversary;
 use super::fault::Kind as Fault;
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::ways::Ways;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
@@ -90,28 +90,28 @@ impl Scenario {
     /// # Errors
     /// Fails if the overrides have unknown fields or invalid values.
     pub fn of(seed: u64, fixed: &Fixed) -> Result<Self> {
-        let mut dice = Dice::new(seed, Purpose::Mix);
+        let mut dice = Prng::new(seed, Purpose::Mix);
         let nodes = dice.between(12, 20) as u32;
         let nodes = fixed.nodes.unwrap_or(nodes);
         let gateways = fixed.gateways.unwrap_or(dice.between(1, 2) as u32);
         let drawn = dice.pick(&[30, 45, 60, 90]).unwrap_or(60);
         let minutes = fixed.hours.map_or(drawn, |hours| 60 * hours);
-        let mut scenario = Self::drawn(&mut dice, nodes, gateways, minutes);
+        let mut scenario = Self::random(&mut dice, nodes, gateways, minutes);
         // A recorded scenario always has `radio`. Add no random extras to it, so that older
         // recordings stay reproducible.
         let recorded = fixed.parts.as_ref().is_some_and(|parts| parts.get("radio").is_some());
         if !recorded {
-            scenario.enliven(&mut Dice::new(seed, Purpose::WaysMix));
+            scenario.add_random_extras(&mut Prng::new(seed, Purpose::WaysMix));
         }
         let scenario = match &fixed.parts {
-            Some(parts) => scenario.with(parts)?,
+            Some(parts) => scenario.with_overrides(parts)?,
             None => scenario,
         };
-        scenario.check()?;
+        scenario.validate()?;
         Ok(scenario)
     }
 
-    fn drawn(dice: &mut Dice, nodes: u32, gateways: u32, minutes: u32) -> Self {
+    fn random(dice: &mut Prng, nodes: u32, gateways: u32, minutes: u32) -> Self {
         let villages = 1 + nodes / 12;
         let short = dice.percent(20);
         let radio = Radio {
@@ -127,7 +127,7 @@ impl Scenario {
         let mut faults = BTreeMap::new();
         for fault in Fault::ALL {
             if dice.percent(50) {
-                faults.insert(fault, 1 + dice.below(u64::from(fault.most())) as u32);
+                faults.insert(fault, 1 + dice.below(u64::from(fault.occurrences_max())) as u32);
             }
         }
         let banks = if gateways > 1 && dice.percent(50) { 2 } else { 1 };
@@ -165,11 +165,11 @@ impl Scenario {
 
     /// Adds usage patterns, bank visits and further adversaries. They use a separate PRNG stream,
     /// so that scenarios recorded without them stay reproducible.
-    fn enliven(&mut self, dice: &mut Dice) {
-        self.ways = Ways::drawn(dice, self.nodes);
+    fn add_random_extras(&mut self, dice: &mut Prng) {
+        self.ways = Ways::random(dice, self.nodes);
         self.visits = true;
         let joins = dice.percent(25) && self.adversaries.len() < self.nodes as usize / 3;
-        self.adversaries.extend(dice.pick(&Adversary::JOINING).filter(|_| joins));
+        self.adversaries.extend(dice.pick(&Adversary::DRAWN_SEPARATELY).filter(|_| joins));
         if dice.percent(50) {
             self.ways.standing = dice.between(1, u64::from(self.nodes.min(100)) / 2) as u32;
         }
@@ -177,7 +177,7 @@ impl Scenario {
     }
 
     /// Returns this scenario with the given JSON fields overridden.
-    fn with(&self, parts: &Value) -> Result<Self> {
+    fn with_overrides(&self, parts: &Value) -> Result<Self> {
         let mut whole = serde_json::to_value(self).context("a scenario has no JSON")?;
         let (Some(held), Some(given)) = (whole.as_object_mut(), parts.as_object()) else {
             anyhow::bail!("a scenario is a JSON object");
@@ -193,7 +193,7 @@ impl Scenario {
         serde_json::from_value(whole).context("not a scenario")
     }
 
-    fn check(&self) -> Result<()> {
+    fn validate(&self) -> Result<()> {
         ensure!((2..=100_000).contains(&self.nodes), "nodes: 2 to 100000");
         ensure!((1..=256).contains(&self.gateways), "gateways: 1 to 256");
         ensure!(self.banks >= 1 && u32::from(self.banks) <= self.gateways, "banks: 1 to gateways");

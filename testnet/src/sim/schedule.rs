@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(super) struct Schedule {
     now_ms: u64,
-    said: u64,
+    insertions: u64,
     /// Events, keyed by time and insertion number.
     queue: BTreeMap<(u64, u64), Event>,
 }
@@ -26,8 +26,8 @@ impl Schedule {
 
     /// Schedules an event at `at_ms`, or now if that time has passed.
     pub(super) fn at(&mut self, at_ms: u64, event: Event) {
-        self.said += 1;
-        self.queue.insert((at_ms.max(self.now_ms), self.said), event);
+        self.insertions += 1;
+        self.queue.insert((at_ms.max(self.now_ms), self.insertions), event);
     }
 
     /// Advances the clock by `ms`, and postpones all pending events by the same amount.
@@ -38,7 +38,7 @@ impl Schedule {
     }
 
     /// Discards all pending events.
-    pub(super) fn forget_all(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.queue.clear();
     }
 
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn time_decides_then_the_order_of_saying() {
+    fn events_run_by_time_then_insertion_order() {
         let mut schedule = Schedule::default();
         schedule.after(5, Event::Restart { node: 1 });
         schedule.after(3, Event::Restart { node: 2 });

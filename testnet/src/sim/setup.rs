@@ -1,26 +1,26 @@
 //! Setup phase of a run, without faults. It creates banks with certificates and funds, their
 //! gateways, and phones with an enrolled key and a spending grant each.
 
-use super::adversary::Mind;
-use super::bank::Host;
+use super::adversary::Behaviour;
+use super::bank::BankHost;
 use super::canary::Bug;
-use super::check::{Books, Truth};
+use super::check::{GroundTruth, ObservedJournal};
 use super::couriers::BOX;
 use super::coverage::Coverage;
 use super::device::Device;
 use super::event::Event;
 use super::identity::{Identity, network};
 use super::movement::{Habit, Mover};
-use super::people::{LIMIT, Wish};
-use super::radio::Air;
-use super::random::{Dice, Purpose};
+use super::people::{LIMIT, PendingCommand};
+use super::radio::RadioState;
+use super::random::{Prng, Purpose};
 use super::releases::Releases;
 use super::report::Counters;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::trace::Trace;
-use super::ways::Way;
-use super::witness::Witness;
+use super::ways::Connectivity;
+use super::witness::Recorder;
 use super::world::{Node, Phase, World};
 use anyhow::{Context, Result};
 use hundi_engine::ask;
@@ -35,14 +35,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// Period over which the nodes' first radio scans are spread.
-const UP_MS: u64 = 60_000;
+const STARTUP_SPREAD_MS: u64 = 60_000;
 /// Replication scope of a browser wallet, which stores only its own records.
-const PAGE_SCOPE_BITS: u8 = 64;
+const BROWSER_SCOPE_BITS: u8 = 64;
 
 impl World {
     /// Builds the initial state for a seed and scenario.
     pub(super) fn new(seed: u64, scenario: Scenario, canary: Option<Bug>) -> Result<Self> {
-        let releases = Releases::drawn(seed, &scenario);
+        let releases = Releases::random(seed, &scenario);
         Self::with_releases(seed, scenario, canary, releases)
     }
 
@@ -63,14 +63,14 @@ impl World {
             trace: Trace::new(),
             nodes: Vec::new(),
             hosts: Vec::new(),
-            air: Air::new(Dice::new(seed, Purpose::Radio), movers),
-            people: Dice::new(seed, Purpose::People),
-            ways: Dice::new(seed, Purpose::Ways),
+            radio: RadioState::new(Prng::new(seed, Purpose::Radio), movers),
+            people_rng: Prng::new(seed, Purpose::People),
+            ways_rng: Prng::new(seed, Purpose::Ways),
             slept_ms: 0,
-            disks: (0..count).map(|node| Dice::new(seed, Purpose::Disk(node))).collect(),
-            faults: BTreeMap::new(),
-            schemes: BTreeMap::new(),
-            truth: Truth::default(),
+            disk_rngs: (0..count).map(|node| Prng::new(seed, Purpose::Disk(node))).collect(),
+            fault_rngs: BTreeMap::new(),
+            adversary_rngs: BTreeMap::new(),
+            truth: GroundTruth::default(),
             coverage: Coverage::new(&scenario),
             counters: Counters::default(),
             violation: None,
@@ -78,9 +78,9 @@ impl World {
             scenario,
             canary,
             verifier: Rc::new(RefCell::new(Verifier::remembering())),
-            witness: Witness::new(network.encode()),
-            stage: None,
-            watch: None,
+            recorder: Recorder::new(network.encode()),
+            script: None,
+            replay_mode: None,
             differs: None,
             stopped: false,
         };
@@ -93,7 +93,7 @@ impl World {
         for node in world.scenario.gateways..count {
             world.add_person(node)?;
         }
-        world.begin();
+        world.begin_storm();
         Ok(world)
     }
 
@@ -101,14 +101,14 @@ impl World {
         let scenario = &self.scenario;
         let phone = node.checked_sub(scenario.gateways);
         let behind = scenario.gateways + scenario.nodes - 1 - node;
-        let way = phone.map_or(Way::Village, |_| scenario.ways.of(behind));
+        let way = phone.map_or(Connectivity::Village, |_| scenario.ways.connectivity(behind));
         let mut config = Config { intake: phone.is_none(), ..Config::default() };
         let mut identity = None;
         if phone.is_some() {
             config.scope_bits = scenario.scope_bits.max(scenario.ways.scope_bits(behind));
             if scenario.ways.village.is_some() {
                 config.is_box = node == BOX;
-                config.scope_bits = if config.is_box { 0 } else { PAGE_SCOPE_BITS };
+                config.scope_bits = if config.is_box { 0 } else { BROWSER_SCOPE_BITS };
             }
             // Some phones evict all authors from memory after every call, which must not change
             // their behaviour.
@@ -128,8 +128,8 @@ impl World {
             phone.filter(is_current).and_then(|it| releases.village(&self.scenario, it));
         device.sends_early = self.canary == Some(Bug::SendsBeforePersist);
         device.ignores_read_errors = self.canary == Some(Bug::IgnoresReadErrors);
-        device.disk.lies = self.canary == Some(Bug::LyingDisk);
-        device.disk.hoards = self.canary == Some(Bug::NeverDeletes);
+        device.disk.loses_synced_writes = self.canary == Some(Bug::LyingDisk);
+        device.disk.ignores_deletes = self.canary == Some(Bug::NeverDeletes);
         device.start().map_err(|error| anyhow::anyhow!("node {node}: {}", error.0))?;
         let scheme = phone.and_then(|phone| self.scenario.adversaries.get(phone as usize));
         let scheme = scheme.copied();
@@ -140,24 +140,24 @@ impl World {
             }
         }
         if scheme.is_some() {
-            self.schemes.insert(node, Dice::new(self.seed, Purpose::Adversary(node)));
+            self.adversary_rngs.insert(node, Prng::new(self.seed, Purpose::Adversary(node)));
         }
         self.nodes.push(Node {
             device,
-            site,
+            gateway_of: site,
             customer: phone.map(customer),
             links: BTreeSet::new(),
-            wishes: BTreeMap::new(),
+            pending_commands: BTreeMap::new(),
             commands: 0,
-            heard: BTreeSet::new(),
+            seen_gossip: BTreeSet::new(),
             waiting: BTreeMap::new(),
             wake_ms: None,
-            fuse: None,
-            gathered: Vec::new(),
+            crash_countdown: None,
+            submit_buffer: Vec::new(),
             crash_unsynced: false,
-            scheme,
-            mind: scheme.map(Mind::new),
-            way,
+            adversary: scheme,
+            behaviour: scheme.map(Behaviour::new),
+            connectivity: way,
             away: false,
             identities: identity.into_iter().collect(),
         });
@@ -175,14 +175,14 @@ impl World {
 
     fn add_bank(&mut self, number: BankNumber) -> Result<()> {
         let bank = self.hosts.len() as u32;
-        self.hosts.push(Host::new(
+        self.hosts.push(BankHost::new(
             self.seed,
             number,
             self.network.clone(),
             Rc::clone(&self.verifier),
         ));
-        self.truth.books.push(Books::new(self.network.id(), number));
-        self.witness.bank(self.seed, number);
+        self.truth.books.push(ObservedJournal::new(self.network.id(), number));
+        self.recorder.add_bank(self.seed, number);
         self.start_bank(bank);
         // Fund the guarantee pool for all grants, or the last ones issued would get no guarantee.
         let grants = u64::from(self.scenario.nodes / 10).max(100);
@@ -192,17 +192,17 @@ impl World {
     /// Posts an operation, such as a deposit or withdrawal, at a bank.
     pub(super) fn operate(&mut self, bank: u32, kind: OperationKind, minor: u64) -> Result<()> {
         let mut reference = [0; 16];
-        reference.copy_from_slice(&self.people.bytes()[..16]);
+        reference.copy_from_slice(&self.people_rng.bytes()[..16]);
         let amount = Amount::new(minor)?;
         let operation = Operation { kind, currency: Currency::new("INR")?, amount, reference };
-        self.ask_bank(bank, Input::Operate(operation));
+        self.send_to_bank(bank, Input::Operate(operation));
         Ok(())
     }
 
     fn add_person(&mut self, node: u32) -> Result<()> {
         let customer = self.nodes[node as usize].customer.context("a person has an account")?;
         let bank = node % u32::from(self.scenario.banks);
-        self.ask_bank(bank, Input::OpenCustomer { customer });
+        self.send_to_bank(bank, Input::OpenCustomer { customer });
         self.operate(bank, OperationKind::Fund(customer), 10 * LIMIT)?;
         self.enrol(node)
     }
@@ -217,53 +217,53 @@ impl World {
         let (key, sealing) = (identity.author().key, identity.keys().sealing.public());
         let currency = Currency::new("INR")?;
         let display_name = None;
-        self.ask_bank(bank, Input::Enrol { customer, key, sealing, currency, display_name });
+        self.send_to_bank(bank, Input::Enrol { customer, key, sealing, currency, display_name });
         if !self.renew_standing(bank, key, true) {
-            self.issue(bank, key);
+            self.issue_grant(bank, key);
         }
         // Enrolment happens in person, so complete the bank's writes immediately.
         self.bank_synced(bank, self.hosts[bank as usize].life);
-        self.hand_records(node);
+        self.deliver_enrolment_records(node);
         Ok(())
     }
 
     /// Gives a phone the certificates of all banks, and the records about its own key.
-    fn hand_records(&mut self, node: u32) {
+    fn deliver_enrolment_records(&mut self, node: u32) {
         let me = self.nodes[node as usize].device.identity.map(|it| it.author());
         let mut items = Vec::new();
         for host in &self.hosts {
             items.extend(host.certificates());
             items.extend(me.into_iter().flat_map(|me| host.records_about(&me)));
         }
-        self.command(node, Command::Publish(ask::Publish { items }), Wish::Else);
+        self.command(node, Command::Publish(ask::Publish { items }), PendingCommand::Other);
     }
 
     /// Ends the setup phase, and schedules the first events of the main phase.
-    fn begin(&mut self) {
+    fn begin_storm(&mut self) {
         for site in 0..self.scenario.gateways {
-            if let Some(bank) = self.node(site).site {
+            if let Some(bank) = self.node(site).gateway_of {
                 self.publish_records(site, bank);
             }
         }
         self.run_until(1_000);
         self.phase = Phase::Storm;
         for node in 0..self.nodes.len() as u32 {
-            let wait_ms = self.people.between(0, UP_MS);
+            let wait_ms = self.people_rng.between(0, STARTUP_SPREAD_MS);
             self.schedule.after(wait_ms, Event::Scan { node });
-            if self.node(node).site.is_none() {
-                let wait_ms = UP_MS + self.people.between(0, 5 * UP_MS);
+            if self.node(node).gateway_of.is_none() {
+                let wait_ms = STARTUP_SPREAD_MS + self.people_rng.between(0, 5 * STARTUP_SPREAD_MS);
                 self.schedule.after(wait_ms, Event::Person { node });
             } else {
                 self.schedule.after(1_000, Event::Rescan { site: node });
             }
             if !self.node(node).is_honest() {
-                self.schedule.after(UP_MS, Event::Scheme { node });
+                self.schedule.after(STARTUP_SPREAD_MS, Event::Scheme { node });
             }
         }
         for bank in 0..self.hosts.len() as u32 {
             self.schedule.after(1_000, Event::BankTick { bank });
             self.schedule.after(2_000, Event::Bulletin { bank });
-            self.open_counter(bank);
+            self.start_cash_deposits(bank);
         }
         self.schedule.after(super::check::INSPECT_MS, Event::Inspect);
         self.plan_faults();

@@ -26,7 +26,7 @@ pub fn shrink(failing: &Run, canary: Option<Bug>) -> Result<Run> {
                 return Ok(least);
             }
             let tried = run(least.seed, &scenario, canary)?;
-            if is_same(&tried, failing) {
+            if is_same_failure(&tried, failing) {
                 smaller = Some(tried);
                 break;
             }
@@ -39,7 +39,7 @@ pub fn shrink(failing: &Run, canary: Option<Bug>) -> Result<Run> {
 }
 
 /// Whether both runs violate the same invariant. A different violation may have a different cause.
-fn is_same(tried: &Run, failing: &Run) -> bool {
+fn is_same_failure(tried: &Run, failing: &Run) -> bool {
     let kind = |run: &Run| run.violation.as_ref().map(|violation| violation.invariant);
     kind(tried).is_some() && kind(tried) == kind(failing)
 }

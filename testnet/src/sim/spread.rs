@@ -4,9 +4,9 @@
 //! measurement.
 
 use super::graph::{Graph, Shape};
-use super::random::{Dice, Purpose};
+use super::random::{Prng, Purpose};
 use super::scenario::{Fixed, Scenario};
-use super::stage::{Arrivals, Shown};
+use super::stage::{Arrivals, ScannedRequest};
 use super::world::{Phase, World};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
@@ -20,16 +20,16 @@ const QUIET_MINUTES: u64 = 5;
 /// Period after a payment in which traffic is attributed to it.
 const WINDOW_MS: u64 = 60_000;
 /// Polling interval for checking whether all nodes have an item.
-const LOOK_MS: u64 = 5_000;
+const POLL_MS: u64 = 5_000;
 /// Timeout for an item to reach all nodes over static links.
-const GIVEN_UP_MS: u64 = 15 * 60_000;
+const TIMEOUT_MS: u64 = 15 * 60_000;
 /// Propagation timeout when links depend on people meeting.
-const GIVEN_UP_MEETING_MS: u64 = 2 * 3_600_000;
+const MEETING_TIMEOUT_MS: u64 = 2 * 3_600_000;
 /// Share of nodes that must be reached when links depend on people meeting. Some may stay isolated
 /// all day.
 const MEETING_PERCENT: u64 = 99;
 /// Amount of every payment, in minor units.
-const MINOR: u64 = 100;
+const AMOUNT_MINOR: u64 = 100;
 
 /// The kind of links between phones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
@@ -114,10 +114,10 @@ pub struct Spread {
 /// # Errors
 /// Fails if an invariant is violated or no payment could be made.
 pub fn run(seed: u64, setting: &Setting) -> Result<Spread> {
-    let mut world = World::staged(seed, &scenario(seed, setting)?)?;
-    world.introduce_everybody();
+    let mut world = World::scripted(seed, &scenario(seed, setting)?)?;
+    world.distribute_bank_records();
     for site in 0..world.scenario.gateways {
-        world.throw_away(site);
+        world.shut_down(site);
     }
     Experiment::new(seed, *setting, world)?.run()
 }
@@ -139,7 +139,7 @@ struct Experiment {
     setting: Setting,
     world: World,
     graph: Graph,
-    dice: Dice,
+    dice: Prng,
     /// Node number of the first phone. Gateways have the lower numbers.
     first: u32,
     /// The double spender's phone and its clone.
@@ -155,7 +155,7 @@ impl Experiment {
         let (other, diameter) = graph.farthest(one);
         let cheats = [first + one, first + other];
         world.clone_phone(cheats[0], cheats[1])?;
-        let mut dice = Dice::new(seed, Purpose::Graph);
+        let mut dice = Prng::new(seed, Purpose::Graph);
         if setting.links == Links::Meetings {
             world.phase = Phase::Storm; // Enables movement and radio scans.
         } else {
@@ -172,10 +172,10 @@ impl Experiment {
     }
 
     fn run(mut self) -> Result<Spread> {
-        self.world.pass(QUIET_MINUTES * 60_000);
+        self.world.run_for(QUIET_MINUTES * 60_000);
         let before = self.traffic();
-        self.world.pass(QUIET_MINUTES * 60_000);
-        let quiet = self.since(before);
+        self.world.run_for(QUIET_MINUTES * 60_000);
+        let quiet = self.traffic_since(before);
         let quiet = Traffic {
             transmissions: quiet.transmissions / QUIET_MINUTES,
             bytes: quiet.bytes / QUIET_MINUTES,
@@ -183,7 +183,7 @@ impl Experiment {
         let mut payments = Vec::new();
         let mut busy = Traffic::default();
         for _ in 0..self.setting.payments {
-            let (wave, moved) = self.one_payment()?;
+            let (wave, moved) = self.measure_payment()?;
             busy.transmissions += moved.transmissions;
             busy.bytes += moved.bytes;
             payments.push(wave);
@@ -198,7 +198,7 @@ impl Experiment {
         Traffic { transmissions, bytes: counters.bytes + counters.gossip_bytes }
     }
 
-    fn since(&self, before: Traffic) -> Traffic {
+    fn traffic_since(&self, before: Traffic) -> Traffic {
         let now = self.traffic();
         Traffic {
             transmissions: now.transmissions - before.transmissions,
@@ -207,11 +207,11 @@ impl Experiment {
     }
 
     /// Picks a random honest phone next to `node`.
-    fn beside(&mut self, node: u32) -> Option<u32> {
+    fn random_neighbour(&mut self, node: u32) -> Option<u32> {
         let near = match self.setting.links {
-            Links::Meetings => self.world.near(node),
+            Links::Meetings => self.world.nodes_in_range(node),
             _ => {
-                let around = self.graph.around(node - self.first);
+                let around = self.graph.neighbours_of(node - self.first);
                 around.into_iter().map(|it| self.first + it).collect()
             }
         };
@@ -221,20 +221,20 @@ impl Experiment {
     }
 
     /// Has a random honest phone pay a neighbour, and measures propagation and traffic.
-    fn one_payment(&mut self) -> Result<(Wave, Traffic)> {
+    fn measure_payment(&mut self) -> Result<(Wave, Traffic)> {
         for _ in 0..100 {
             let payer = self.first + self.dice.below(u64::from(self.setting.nodes)) as u32;
-            let payee = self.beside(payer).filter(|_| !self.cheats.contains(&payer));
+            let payee = self.random_neighbour(payer).filter(|_| !self.cheats.contains(&payer));
             let Some(payee) = payee else { continue };
-            self.world.ask(payee, payer, MINOR);
+            self.world.request_payment(payee, payer, AMOUNT_MINOR);
             let shown = self.world.read_requests();
             let before = self.traffic();
-            let (from_ms, entry) = self.signed(shown, 1)?;
+            let (from_ms, entry) = self.pay_requests(shown, 1)?;
             let everybody: BTreeSet<u32> = self.world.phones().collect();
-            self.world.pass(WINDOW_MS.saturating_sub(self.world.now_ms() - from_ms));
-            let moved = self.since(before);
-            let held = |world: &World| world.stage.as_ref().map(|it| it.held(&entry));
-            return Ok((self.spreads(&held, &everybody, from_ms)?, moved));
+            self.world.run_for(WINDOW_MS.saturating_sub(self.world.now_ms() - from_ms));
+            let moved = self.traffic_since(before);
+            let held = |world: &World| world.script.as_ref().map(|it| it.entry_arrivals(&entry));
+            return Ok((self.await_propagation(&held, &everybody, from_ms)?, moved));
         }
         anyhow::bail!("nobody stands beside anybody")
     }
@@ -243,55 +243,56 @@ impl Experiment {
     /// propagation.
     fn double_spend(&mut self) -> Result<Wave> {
         // With moving people, wait until both phones have a payee in range at the same time.
-        let mut payees = self.cheats.map(|phone| self.beside(phone));
+        let mut payees = self.cheats.map(|phone| self.random_neighbour(phone));
         for _ in 0..360 {
             if payees.iter().any(Option::is_none) {
-                self.world.pass(10_000);
-                payees = self.cheats.map(|phone| self.beside(phone));
+                self.world.run_for(10_000);
+                payees = self.cheats.map(|phone| self.random_neighbour(phone));
             }
         }
         for (phone, payee) in self.cheats.into_iter().zip(payees) {
-            self.world.ask(payee.context("nobody comes by")?, phone, MINOR);
+            self.world.request_payment(payee.context("nobody comes by")?, phone, AMOUNT_MINOR);
         }
         let shown = self.world.read_requests();
-        let (from_ms, _) = self.signed(shown, 2)?;
+        let (from_ms, _) = self.pay_requests(shown, 2)?;
         let cheat = self.world.node(self.cheats[0]).device.identity.context("keys")?.author();
         let mut others: BTreeSet<u32> = self.world.phones().collect();
         others.retain(|node| !self.cheats.contains(node));
-        let barred = |world: &World| world.stage.as_ref().map(|it| it.barred(&cheat));
-        self.spreads(&barred, &others, from_ms)
+        let barred = |world: &World| world.script.as_ref().map(|it| it.proof_arrivals(&cheat));
+        self.await_propagation(&barred, &others, from_ms)
     }
 
     /// Pays the scanned requests, and checks that `count` entries were signed. Returns the time of
     /// payment and one of the entries.
-    fn signed(&mut self, shown: Vec<Shown>, count: usize) -> Result<(u64, Hash)> {
-        let known = |world: &World| world.stage.as_ref().map(|it| it.known()).unwrap_or_default();
+    fn pay_requests(&mut self, shown: Vec<ScannedRequest>, count: usize) -> Result<(u64, Hash)> {
+        let known =
+            |world: &World| world.script.as_ref().map(|it| it.entry_ids()).unwrap_or_default();
         let (from_ms, before) = (self.world.now_ms(), known(&self.world));
         shown.into_iter().for_each(|shown| self.world.pay(shown));
-        self.world.pass(1_000);
+        self.world.run_for(1_000);
         let fresh: Vec<Hash> = known(&self.world).difference(&before).copied().collect();
         ensure!(fresh.len() == count, "{} payments were signed, not {count}", fresh.len());
         Ok((from_ms, *fresh.first().context("a payment")?))
     }
 
     /// Runs until enough of the nodes in `by` have an item, or until the timeout.
-    fn spreads(
+    fn await_propagation(
         &mut self,
         held: &dyn Fn(&World) -> Option<Arrivals>,
         by: &BTreeSet<u32>,
         from_ms: u64,
     ) -> Result<Wave> {
         let (given_up_ms, percent) = match self.setting.links {
-            Links::Meetings => (GIVEN_UP_MEETING_MS, MEETING_PERCENT),
-            _ => (GIVEN_UP_MS, 100),
+            Links::Meetings => (MEETING_TIMEOUT_MS, MEETING_PERCENT),
+            _ => (TIMEOUT_MS, 100),
         };
         loop {
             let wave = Wave::of(&held(&self.world).unwrap_or_default(), by, from_ms);
             if wave.until(percent).is_some() || self.world.now_ms() > from_ms + given_up_ms {
                 return Ok(wave);
             }
-            self.world.pass(LOOK_MS);
-            self.world.still_holds()?;
+            self.world.run_for(POLL_MS);
+            self.world.ensure_no_violation()?;
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Support for scripted experiments, which control links and payments themselves instead of using
 //! the random workload. It records when each node receives the items of interest.
 
-use super::people::Wish;
+use super::people::PendingCommand;
 use super::releases::Releases;
 use super::scenario::Scenario;
 use super::world::{Phase, World};
@@ -25,7 +25,7 @@ const SETTLES_MS: u64 = 10_000;
 pub(super) type Arrivals = BTreeMap<u32, u64>;
 
 /// A payment request that its payer has scanned.
-pub(super) struct Shown {
+pub(super) struct ScannedRequest {
     pub(super) payer: u32,
     pub(super) payee: u32,
     request: PaymentRequest,
@@ -33,10 +33,10 @@ pub(super) struct Shown {
 
 /// State and observations of a scripted experiment.
 #[derive(Default)]
-pub(super) struct Stage {
+pub(super) struct ScriptState {
     /// Payers that pay only when the experiment tells them to.
-    cast: BTreeSet<u32>,
-    shown: Vec<Shown>,
+    scripted_payers: BTreeSet<u32>,
+    shown: Vec<ScannedRequest>,
     /// Authors whose entries and double-spend proofs are tracked.
     watched: BTreeSet<AuthorId>,
     entries: BTreeMap<Hash, Arrivals>,
@@ -49,14 +49,14 @@ pub(super) struct Stage {
     pub(super) receiving: ParcelReceiver,
 }
 
-impl Stage {
+impl ScriptState {
     /// Returns the IDs of the tracked entries that any node has.
-    pub(super) fn known(&self) -> BTreeSet<Hash> {
+    pub(super) fn entry_ids(&self) -> BTreeSet<Hash> {
         self.entries.keys().copied().collect()
     }
 
     /// Returns when each node first had `entry`.
-    pub(super) fn held(&self, entry: &Hash) -> Arrivals {
+    pub(super) fn entry_arrivals(&self, entry: &Hash) -> Arrivals {
         self.entries.get(entry).cloned().unwrap_or_default()
     }
 
@@ -66,7 +66,7 @@ impl Stage {
     }
 
     /// Returns when each node first had a double-spend proof against `author`.
-    pub(super) fn barred(&self, author: &AuthorId) -> Arrivals {
+    pub(super) fn proof_arrivals(&self, author: &AuthorId) -> Arrivals {
         self.proven.get(author).cloned().unwrap_or_default()
     }
 }
@@ -74,14 +74,18 @@ impl Stage {
 impl World {
     /// Builds the initial state for a scripted experiment: all phones are enrolled, with no links
     /// and no random workload.
-    pub(super) fn staged(seed: u64, scenario: &Scenario) -> Result<Self> {
-        Self::staged_with(seed, scenario, Releases::CURRENT)
+    pub(super) fn scripted(seed: u64, scenario: &Scenario) -> Result<Self> {
+        Self::scripted_with(seed, scenario, Releases::CURRENT)
     }
 
-    pub(super) fn staged_with(seed: u64, scenario: &Scenario, releases: Releases) -> Result<Self> {
+    pub(super) fn scripted_with(
+        seed: u64,
+        scenario: &Scenario,
+        releases: Releases,
+    ) -> Result<Self> {
         let mut world = Self::with_releases(seed, scenario.clone(), None, releases)?;
-        world.phase = Phase::Staged;
-        world.stage = Some(Stage::default());
+        world.phase = Phase::Scripted;
+        world.script = Some(ScriptState::default());
         Ok(world)
     }
 
@@ -91,27 +95,27 @@ impl World {
     }
 
     /// Gives every phone all bank records, as in a village that has long been in sync.
-    pub(super) fn introduce_everybody(&mut self) {
+    pub(super) fn distribute_bank_records(&mut self) {
         let records: Vec<Vec<u8>> = self.hosts.iter().flat_map(|host| host.records()).collect();
         for node in self.phones() {
             for items in records.chunks(PUBLISH_ITEMS_MAX) {
                 self.command(
                     node,
                     Command::Publish(ask::Publish { items: items.to_vec() }),
-                    Wish::Else,
+                    PendingCommand::Other,
                 );
             }
         }
-        self.pass(SETTLES_MS);
+        self.run_for(SETTLES_MS);
     }
 
     /// Runs the simulation for `ms` milliseconds.
-    pub(super) fn pass(&mut self, ms: u64) {
+    pub(super) fn run_for(&mut self, ms: u64) {
         self.run_until(self.now_ms() + ms);
     }
 
     /// Fails if any invariant has been violated so far.
-    pub(super) fn still_holds(&self) -> Result<()> {
+    pub(super) fn ensure_no_violation(&self) -> Result<()> {
         ensure!(
             self.violation.is_none(),
             "{}",
@@ -122,10 +126,10 @@ impl World {
 
     /// Has `payee` request a payment from `payer`, who does not pay until the experiment calls
     /// `pay`.
-    pub(super) fn ask(&mut self, payee: u32, payer: u32, minor: u64) {
+    pub(super) fn request_payment(&mut self, payee: u32, payer: u32, minor: u64) {
         let author = self.node(payer).device.identity.map(|it| it.author());
-        if let Some(stage) = &mut self.stage {
-            stage.cast.insert(payer);
+        if let Some(stage) = &mut self.script {
+            stage.scripted_payers.insert(payer);
             stage.watched.extend(author);
         }
         let command = Command::Request(ask::Request {
@@ -136,19 +140,19 @@ impl World {
             standing: false,
             hints: List::default(),
         });
-        self.command(payee, command, Wish::Ask { payer });
+        self.command(payee, command, PendingCommand::Ask { payer });
     }
 
     /// Queues a scanned request if its payer is scripted. Otherwise returns it for normal handling.
-    pub(super) fn kept_by_stage(
+    pub(super) fn intercept_request(
         &mut self,
         payer: u32,
         payee: u32,
         request: PaymentRequest,
     ) -> Option<PaymentRequest> {
-        match self.stage.as_mut().filter(|stage| stage.cast.contains(&payer)) {
+        match self.script.as_mut().filter(|stage| stage.scripted_payers.contains(&payer)) {
             Some(stage) => {
-                stage.shown.push(Shown { payer, payee, request });
+                stage.shown.push(ScannedRequest { payer, payee, request });
                 None
             }
             None => Some(request),
@@ -156,18 +160,18 @@ impl World {
     }
 
     /// Waits for payers to scan the outstanding requests, and returns those requests.
-    pub(super) fn read_requests(&mut self) -> Vec<Shown> {
-        self.pass(SETTLES_MS);
-        self.stage.as_mut().map(|stage| std::mem::take(&mut stage.shown)).unwrap_or_default()
+    pub(super) fn read_requests(&mut self) -> Vec<ScannedRequest> {
+        self.run_for(SETTLES_MS);
+        self.script.as_mut().map(|stage| std::mem::take(&mut stage.shown)).unwrap_or_default()
     }
 
     /// Has the payer pay a scanned request now.
-    pub(super) fn pay(&mut self, shown: Shown) {
-        let Shown { payer, payee, request } = shown;
+    pub(super) fn pay(&mut self, shown: ScannedRequest) {
+        let ScannedRequest { payer, payee, request } = shown;
         let (amount, memo, category, again) = (None, None, 0, false);
         let command =
             Command::Pay(ask::Pay { request: request.clone(), amount, memo, category, again });
-        self.command(payer, command, Wish::Pay { payee, request });
+        self.command(payer, command, PendingCommand::Pay { payee, request });
     }
 
     /// Replaces phone `onto` with a clone of phone `of`, including its keys.
@@ -186,15 +190,15 @@ impl World {
     }
 
     /// Disconnects a node and shuts it down, without scheduling a restart.
-    pub(super) fn throw_away(&mut self, node: u32) {
+    pub(super) fn shut_down(&mut self, node: u32) {
         self.cut_links(node);
         self.node(node).device.crash(usize::MAX);
     }
 
     /// Records the arrival times of tracked entries, settlements and double-spend proofs.
-    pub(super) fn watched_by_stage(&mut self, node: u32, event: &EngineEvent) {
+    pub(super) fn record_arrival(&mut self, node: u32, event: &EngineEvent) {
         let now_ms = self.now_ms();
-        let Some(stage) = &mut self.stage else { return };
+        let Some(stage) = &mut self.script else { return };
         match event {
             EngineEvent::ItemNew { key: Key::Entry(author, id) }
                 if stage.watched.contains(author) =>

@@ -19,7 +19,7 @@ const LAG_MAX_S: u64 = 3_600;
 
 impl World {
     /// Returns the phone's renewal settings, or `None` if it has no self-renewing limit.
-    fn standing(&self, bank: u32, key: PublicKey) -> Option<RenewalSettings> {
+    fn renewal_settings(&self, bank: u32, key: PublicKey) -> Option<RenewalSettings> {
         let author = AuthorId { bank: self.hosts[bank as usize].number, key };
         let node = *self.truth.owners.get(&author)?;
         let behind = self.nodes.len() as u32 - 1 - node;
@@ -37,7 +37,7 @@ impl World {
     /// Issues any grant that is due for a self-renewing limit. Returns `false` if the phone has no
     /// such limit.
     pub(super) fn renew_standing(&mut self, bank: u32, author: PublicKey, is_here: bool) -> bool {
-        let Some(standing) = self.standing(bank, author) else { return false };
+        let Some(standing) = self.renewal_settings(bank, author) else { return false };
         let now = self.bank_now(bank);
         if u64::from(START) + self.now_ms() / 1_000 > u64::from(now) + LAG_MAX_S {
             return true;
@@ -45,8 +45,8 @@ impl World {
         let held = self.hosts[bank as usize].bank.as_ref();
         let due = held.map(|bank| bank.renewal(&author, &standing, is_here, now));
         if matches!(due, Some(Renewal::Due(_))) {
-            self.ask_bank(bank, Input::Renew { author, standing, is_here, name: None });
-            self.promises_no_more(bank, author);
+            self.send_to_bank(bank, Input::Renew { author, standing, is_here, name: None });
+            self.check_exposure(bank, author);
         }
         true
     }
@@ -65,7 +65,7 @@ impl World {
 
     /// Checks that the author's usable grants have at most the limit left, by the highest totals in
     /// the journal.
-    fn promises_no_more(&mut self, bank: u32, key: PublicKey) {
+    fn check_exposure(&mut self, bank: u32, key: PublicKey) {
         let now = self.bank_now(bank);
         let Some(held) = &self.hosts[bank as usize].bank else { return };
         let Some(author) = held.authors().get(&key) else { return };
@@ -80,7 +80,7 @@ impl World {
         let promised: u64 = left.sum();
         if promised > LIMIT {
             let what = format!("{key} may promise {promised} at a time, and {LIMIT} is its limit");
-            self.violated(Invariant::Solvency, what);
+            self.report_violation(Invariant::Solvency, what);
         }
     }
 }

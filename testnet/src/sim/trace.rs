@@ -22,11 +22,11 @@ impl Trace {
     pub(super) fn event(&mut self, now_ms: u64, event: &Event) {
         self.events += 1;
         self.hasher.update(&now_ms.to_le_bytes());
-        self.take(event);
+        self.hash_value(event);
     }
 
     /// Hashes an output of the code under test.
-    pub(super) fn take<T: BorshSerialize>(&mut self, value: &T) {
+    pub(super) fn hash_value<T: BorshSerialize>(&mut self, value: &T) {
         let bytes = codec::encode(value);
         self.hasher.update(&(bytes.len() as u64).to_le_bytes()).update(&bytes);
     }

@@ -3,7 +3,7 @@
 //! PRNG stream, which scenarios without them never advance.
 
 use super::event::Event;
-use super::random::Dice;
+use super::random::Prng;
 use super::world::{Phase, World};
 use hundi_journal::input::Input;
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,7 @@ const SLEPT_DAY_MS: u64 = 2_000;
 const STALL_MS: u64 = 20_000;
 /// Delay between requesting payments and switching the phone off, too short for any payer to have
 /// paid.
-const LEAVES_MS: u64 = 450;
+const SWITCH_OFF_MS: u64 = 450;
 /// Number of payment requests that a phone sends before it is switched off.
 const REQUESTS_LEFT: u32 = 3;
 /// A small phone replicates the payments of one in 2ⁿ authors.
@@ -64,7 +64,7 @@ pub struct Village {
 
 /// The peers to which a phone connects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Connectivity {
     /// Any peer in radio range.
     Village,
     /// One gateway at a time, over the internet.
@@ -75,7 +75,7 @@ pub(super) enum Way {
 
 impl Ways {
     /// Picks random usage patterns for `nodes` phones. A third of the runs have none.
-    pub(super) fn drawn(dice: &mut Dice, nodes: u32) -> Self {
+    pub(super) fn random(dice: &mut Prng, nodes: u32) -> Self {
         let plain = dice.percent(33);
         let most = u64::from(nodes / 4);
         let mut some = |percent| {
@@ -93,11 +93,11 @@ impl Ways {
     }
 
     /// Returns a phone's connectivity. `behind` is its index counted from the last phone.
-    pub(super) fn of(&self, behind: u32) -> Way {
+    pub(super) fn connectivity(&self, behind: u32) -> Connectivity {
         match behind {
-            _ if behind < self.online => Way::Online,
-            _ if behind < self.online + self.alone => Way::Alone,
-            _ => Way::Village,
+            _ if behind < self.online => Connectivity::Online,
+            _ if behind < self.online + self.alone => Connectivity::Alone,
+            _ => Connectivity::Village,
         }
     }
 
@@ -116,7 +116,7 @@ impl Ways {
 
     /// Whether a phone is switched off during the run. Every second phone is, up to the configured
     /// number.
-    fn leaves(&self, behind: u32) -> bool {
+    fn goes_away(&self, behind: u32) -> bool {
         behind.is_multiple_of(2) && behind / 2 < self.away && self.away_days > 0
     }
 }
@@ -127,8 +127,8 @@ impl World {
         let storm_ms = u64::from(self.scenario.minutes) * 60_000;
         let ways = self.scenario.ways;
         for (behind, node) in self.phones().rev().enumerate() {
-            if ways.leaves(behind as u32) && self.node(node).is_honest() {
-                let at_ms = self.ways.between(storm_ms / 5, storm_ms / 2);
+            if ways.goes_away(behind as u32) && self.node(node).is_honest() {
+                let at_ms = self.ways_rng.between(storm_ms / 5, storm_ms / 2);
                 self.schedule.after(at_ms, Event::Leaves { node });
             }
         }
@@ -139,21 +139,21 @@ impl World {
     }
 
     /// Has a node request payments from random phones, then switches it off before they pay.
-    pub(super) fn leaves_home(&mut self, node: u32) {
+    pub(super) fn request_and_switch_off(&mut self, node: u32) {
         let up = self.node(node).device.is_up() && !self.node(node).device.has_failed();
         if !self.is_stormy() || !up {
             return;
         }
         for _ in 0..REQUESTS_LEFT {
             let others: Vec<u32> = self.phones().filter(|other| *other != node).collect();
-            if let Some(payer) = self.ways.pick(&others) {
-                self.ask_for_money(node, payer);
+            if let Some(payer) = self.ways_rng.pick(&others) {
+                self.request_random_amount(node, payer);
             }
         }
-        self.schedule.after(LEAVES_MS, Event::SwitchedOff { node });
+        self.schedule.after(SWITCH_OFF_MS, Event::SwitchedOff { node });
     }
 
-    pub(super) fn switched_off(&mut self, node: u32) {
+    pub(super) fn switch_off(&mut self, node: u32) {
         if self.is_stormy() {
             self.crash(node);
             self.node(node).away = true;
@@ -161,37 +161,37 @@ impl World {
     }
 
     /// Skips one idle day. After the last one, restarts the phones that were switched off.
-    pub(super) fn sleeps(&mut self, days: u32) {
+    pub(super) fn skip_idle_day(&mut self, days: u32) {
         if !self.is_stormy() {
             return;
         }
         if days == 0 {
-            return self.everybody_is_back();
+            return self.restart_absent_phones();
         }
         let until_ms = self.now_ms() + u64::from(days) * (DAY_MS + SLEPT_DAY_MS);
-        self.air.silent_until_ms = self.air.silent_until_ms.max(until_ms);
+        self.radio.silent_until_ms = self.radio.silent_until_ms.max(until_ms);
         (0..self.nodes.len() as u32).for_each(|node| self.cut_links(node));
-        self.pass_quietly(DAY_MS);
+        self.skip_idle_time(DAY_MS);
         self.slept_ms += DAY_MS;
         for bank in 0..self.hosts.len() as u32 {
-            self.ask_bank(bank, Input::Tick);
+            self.send_to_bank(bank, Input::Tick);
         }
         self.schedule.after(SLEPT_DAY_MS, Event::Sleeps { days: days - 1 });
     }
 
     /// Skips `ms` milliseconds without events, except that banks sign bulletins. Without those,
     /// bank time would not advance and nothing would expire.
-    pub(super) fn pass_quietly(&mut self, ms: u64) {
+    pub(super) fn skip_idle_time(&mut self, ms: u64) {
         let until_ms = self.now_ms() + ms;
         while self.now_ms() < until_ms {
             self.schedule.skip(QUIET_MS.min(until_ms - self.now_ms()));
             for bank in 0..self.hosts.len() as u32 {
-                self.ask_bank(bank, Input::Bulletin);
+                self.send_to_bank(bank, Input::Bulletin);
             }
         }
     }
 
-    fn everybody_is_back(&mut self) {
+    fn restart_absent_phones(&mut self) {
         for node in self.phones() {
             if std::mem::take(&mut self.node(node).away) {
                 self.restart(node);
@@ -201,26 +201,26 @@ impl World {
 
     /// Tries to link a phone that does not use the radio mesh to a random gateway, and schedules
     /// the next attempt.
-    pub(super) fn goes_online(&mut self, node: u32, way: Way) {
+    pub(super) fn try_uplink(&mut self, node: u32, way: Connectivity) {
         if self.phase != Phase::Storm {
             return;
         }
         let wait_ms = match way {
-            Way::Alone => self.ways.between(300_000, 1_800_000),
-            _ => self.ways.between(5_000, 90_000),
+            Connectivity::Alone => self.ways_rng.between(300_000, 1_800_000),
+            _ => self.ways_rng.between(5_000, 90_000),
         };
-        let from_ms = self.air.silent_until_ms.max(self.now_ms());
+        let from_ms = self.radio.silent_until_ms.max(self.now_ms());
         self.schedule.at(from_ms + wait_ms, Event::Scan { node });
-        let site = self.ways.below(self.scenario.gateways.into()) as u32;
+        let site = self.ways_rng.below(self.scenario.gateways.into()) as u32;
         let up = self.node(node).device.is_up() && self.node(site).device.is_up();
         if !up || from_ms > self.now_ms() || !self.node(node).links.is_empty() {
             return;
         }
-        if self.may_meet(node, site) {
-            let latency_ms = self.ways.between(30, 200);
+        if self.can_connect(node, site) {
+            let latency_ms = self.ways_rng.between(30, 200);
             let lasts_ms = match way {
-                Way::Alone => self.ways.between(10_000, 90_000),
-                _ => self.ways.between(30_000, 1_200_000),
+                Connectivity::Alone => self.ways_rng.between(10_000, 90_000),
+                _ => self.ways_rng.between(30_000, 1_200_000),
             };
             let link = self.begin_uplink(node, site, latency_ms);
             if !self.is_steady() {
@@ -232,18 +232,19 @@ impl World {
     /// Decides at random whether a new link is long-lived.
     pub(super) fn is_steady(&mut self) -> bool {
         let percent = u64::from(self.scenario.ways.steady_percent);
-        percent > 0 && self.ways.percent(percent)
+        percent > 0 && self.ways_rng.percent(percent)
     }
 
     /// Picks a payer for a phone that does not use the radio mesh, and links the two if the phone
     /// trades in person.
-    pub(super) fn asked_from_afar(&mut self, node: u32, way: Way) -> Option<u32> {
+    pub(super) fn pick_remote_payer(&mut self, node: u32, way: Connectivity) -> Option<u32> {
         let others = self.phones().filter(|other| *other != node);
-        let (alike, all): (Vec<u32>, Vec<u32>) =
-            others.partition(|other| way == Way::Online && self.nodes[*other as usize].way == way);
-        let alike = if self.ways.percent(70) && !alike.is_empty() { alike } else { all };
-        let payer = self.ways.pick(&alike)?;
-        if way == Way::Alone {
+        let (alike, all): (Vec<u32>, Vec<u32>) = others.partition(|other| {
+            way == Connectivity::Online && self.nodes[*other as usize].connectivity == way
+        });
+        let alike = if self.ways_rng.percent(70) && !alike.is_empty() { alike } else { all };
+        let payer = self.ways_rng.pick(&alike)?;
+        if way == Connectivity::Alone {
             self.meet_at_stall(node, payer);
         }
         Some(payer)
@@ -251,7 +252,7 @@ impl World {
 
     /// Links a payer and a payee for the duration of one sale.
     fn meet_at_stall(&mut self, payee: u32, payer: u32) {
-        if self.may_meet(payee, payer) {
+        if self.can_connect(payee, payer) {
             let link = self.begin_link([payer, payee], false, 30, 20_000);
             self.schedule.after(STALL_MS, Event::LinkEnds { link });
         }

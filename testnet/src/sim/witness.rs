@@ -9,7 +9,7 @@ mod moment;
 
 use super::Invariant;
 use super::world::World;
-use bank::BankWitness;
+use bank::BankRecorder;
 pub(super) use bank::{answers, outcomes};
 use hundi_auditor::facts::{Acceptance, Departure, Facts, ItemNumber, Signing, Stop};
 use hundi_auditor::records::Author;
@@ -57,7 +57,7 @@ impl OwnWrite {
 
 /// Builds the audit trace during a run.
 #[derive(Default)]
-pub(super) struct Witness {
+pub(super) struct Recorder {
     facts: Facts,
     /// Logical clock that orders the recorded events.
     step: u64,
@@ -70,21 +70,21 @@ pub(super) struct Witness {
     aired: BTreeSet<ItemNumber>,
     departed: BTreeSet<ItemNumber>,
     accepted: BTreeSet<(AuthorId, Hash)>,
-    banks: Vec<BankWitness>,
+    banks: Vec<BankRecorder>,
 }
 
-impl Witness {
+impl Recorder {
     pub(super) fn new(network: Vec<u8>) -> Self {
         Self { facts: Facts { network, ..Facts::default() }, ..Self::default() }
     }
 
-    fn next(&mut self) -> u64 {
+    fn next_step(&mut self) -> u64 {
         self.step += 1;
         self.step
     }
 
     /// Records the self-signed items that an honest device wrote to its disk.
-    fn signed(&mut self, node: u32, writes: Vec<OwnWrite>) {
+    fn record_signed(&mut self, node: u32, writes: Vec<OwnWrite>) {
         for OwnWrite { number, id, bytes } in writes {
             let item = self.facts.items.note(&bytes);
             // An item that was transmitted before this device wrote it was signed by a clone.
@@ -94,7 +94,7 @@ impl Witness {
             let next = self.facts.signings.len();
             let signing = *self.signings.entry(item).or_insert(next);
             if signing == next {
-                let step = self.next();
+                let step = self.next_step();
                 self.facts.signings.push(Signing { item, step, durable: None });
                 self.own.insert(id, item);
             }
@@ -103,52 +103,52 @@ impl Witness {
     }
 
     /// Records that the node's write batches up to `number` are durable.
-    fn durable(&mut self, node: u32, number: u64) {
+    fn record_durable(&mut self, node: u32, number: u64) {
         let Some(pending) = self.pending.get_mut(&node) else { return };
         let count = pending.iter().take_while(|(at, _)| *at <= number).count();
         let durable: Vec<usize> = pending.drain(..count).map(|(_, signing)| signing).collect();
         if durable.is_empty() {
             return;
         }
-        let step = self.next();
+        let step = self.next_step();
         for signing in durable {
             self.facts.signings[signing].durable.get_or_insert(step);
         }
     }
 
     /// Records a crash in which write batches up to `number` survive and later ones are lost.
-    fn crashed(&mut self, node: u32, number: u64) {
-        self.durable(node, number);
+    fn record_crash(&mut self, node: u32, number: u64) {
+        self.record_durable(node, number);
         self.pending.remove(&node);
     }
 
     /// Records a transmitted item. `own` is set if the sender is its honest author.
-    fn aired(&mut self, item: &[u8], own: bool) {
+    fn record_transmitted(&mut self, item: &[u8], own: bool) {
         let number = self.facts.items.note(item);
         let first = self.aired.insert(number);
         // If the key was cloned, its owner may be relaying an item that the clone signed.
         if own && (first || self.signings.contains_key(&number)) {
-            self.left(number);
+            self.record_departure(number);
         }
     }
 
-    fn left(&mut self, item: ItemNumber) {
+    fn record_departure(&mut self, item: ItemNumber) {
         if self.departed.insert(item) {
-            let step = self.next();
+            let step = self.next_step();
             self.facts.departures.push(Departure { item, step });
         }
     }
 
     /// Records that a wallet reported its entry as signed, which counts as releasing it.
-    pub(super) fn told_signed(&mut self, id: &Hash) {
+    pub(super) fn record_reported_signed(&mut self, id: &Hash) {
         if let Some(item) = self.own.get(id) {
-            self.left(*item);
+            self.record_departure(*item);
         }
     }
 
     /// Records that a wallet reported a payment as accepted. Returns `false` if it had already done
     /// so.
-    pub(super) fn told_accepted(
+    pub(super) fn record_accepted(
         &mut self,
         payee: AuthorId,
         id: Hash,
@@ -164,39 +164,39 @@ impl Witness {
     }
 
     /// Records that a device stopped signing after it received an unknown entry with its own key.
-    pub(super) fn stopped(&mut self, by: AuthorId) {
-        let step = self.next();
+    pub(super) fn record_stopped(&mut self, by: AuthorId) {
+        let step = self.next_step();
         self.facts.stops.push(Stop { author: author(by), step });
     }
 }
 
 impl World {
     /// Records an honest device's new self-signed items, and which of them have become durable.
-    pub(super) fn witness_disk(&mut self, node: u32) {
+    pub(super) fn record_disk_writes(&mut self, node: u32) {
         let at = &mut self.nodes[node as usize];
         let written = std::mem::take(&mut at.device.written);
         if at.is_honest() {
-            self.witness.signed(node, written);
-            self.witness.durable(node, at.device.durable());
+            self.recorder.record_signed(node, written);
+            self.recorder.record_durable(node, at.device.durable());
         }
     }
 
     /// Records a device crash in which `kept` pending write batches survive.
-    pub(super) fn witness_crash(&mut self, node: u32, kept: usize) {
-        self.witness_disk(node);
+    pub(super) fn record_device_crash(&mut self, node: u32, kept: usize) {
+        self.record_disk_writes(node);
         let durable = self.nodes[node as usize].device.durable();
-        self.witness.crashed(node, durable + kept as u64);
+        self.recorder.record_crash(node, durable + kept as u64);
     }
 
     /// Records the item in an outgoing frame, if it carries one.
-    pub(super) fn witness_frame(&mut self, node: u32, frame: &[u8]) {
+    pub(super) fn record_frame(&mut self, node: u32, frame: &[u8]) {
         match frame {
             [TAG_ITEM, item @ ..] | [TAG_REPLY, REPLY_RECEIPT, _, _, item @ ..] => {
-                self.witness_item(node, item);
+                self.record_item(node, item);
             }
             [TAG_OFFER, offer @ ..] => {
                 if let Ok(offer) = Offer::decode(offer) {
-                    self.witness_item(node, &offer.entry);
+                    self.record_item(node, &offer.entry);
                 }
             }
             _ => {}
@@ -204,7 +204,7 @@ impl World {
     }
 
     /// Records an outgoing entry, proof or receipt. Bank records are recorded when they are signed.
-    pub(super) fn witness_item(&mut self, node: u32, item: &[u8]) {
+    pub(super) fn record_item(&mut self, node: u32, item: &[u8]) {
         let at = &self.nodes[node as usize];
         let me = at.device.identity.filter(|_| at.is_honest());
         let me = me.map(|me| me.author().to_bytes());
@@ -214,20 +214,20 @@ impl World {
         match item.first() {
             // An entry's author follows the tag, version and kind. A receipt's signer follows the
             // tag and version.
-            Some(&ITEM_ENTRY) => self.witness.aired(item, by_me(3)),
-            Some(&ITEM_PROOF) => self.witness.aired(item, false),
-            Some(&ITEM_RECEIPT) => self.witness.aired(item, by_me(2)),
+            Some(&ITEM_ENTRY) => self.recorder.record_transmitted(item, by_me(3)),
+            Some(&ITEM_PROOF) => self.recorder.record_transmitted(item, false),
+            Some(&ITEM_RECEIPT) => self.recorder.record_transmitted(item, by_me(2)),
             _ => {}
         }
     }
 
     /// Completes the audit trace and returns it.
-    pub(super) fn facts(&mut self) -> Facts {
-        self.witness_books();
-        let mut facts = std::mem::take(&mut self.witness.facts);
+    pub(super) fn take_audit_trace(&mut self) -> Facts {
+        self.record_final_balances();
+        let mut facts = std::mem::take(&mut self.recorder.facts);
         let honest = self.nodes.iter().filter(|node| node.is_honest());
         let keys = honest.flat_map(|node| &node.identities).map(|it| it.author());
-        facts.honest = keys.filter(|key| self.is_safe(key)).map(author).collect();
+        facts.honest = keys.filter(|key| self.is_honest_key(key)).map(author).collect();
         facts.liveness = self.scenario.heals && self.violation.is_none() && !self.stopped;
         facts
     }
@@ -242,11 +242,14 @@ impl World {
                 if let Some(first) = broken.first() {
                     let more = broken.len() - 1;
                     let what = format!("auditor: {first} (and {more} more)");
-                    self.violated(invariant(first.invariant), what);
+                    self.report_violation(invariant(first.invariant), what);
                 }
             }
             Err(refused) => {
-                self.violated(Invariant::Contract, format!("auditor: the network: {refused}"));
+                self.report_violation(
+                    Invariant::Contract,
+                    format!("auditor: the network: {refused}"),
+                );
             }
         }
     }

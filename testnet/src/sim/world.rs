@@ -1,24 +1,24 @@
 //! The complete state of a simulation run, its event loop, and the execution of device actions.
 
-use super::adversary::{Kind, Mind};
-use super::bank::Host;
+use super::adversary::{Behaviour, Kind};
+use super::bank::BankHost;
 use super::canary::Bug;
-use super::check::Truth;
+use super::check::GroundTruth;
 use super::coverage::Coverage;
 use super::device::{Action, Device, SharedVerifier};
 use super::event::Event;
 use super::identity::Identity;
-use super::people::Wish;
-use super::radio::Air;
-use super::random::Dice;
-use super::replay::Watch;
+use super::people::PendingCommand;
+use super::radio::RadioState;
+use super::random::Prng;
+use super::replay::ReplayMode;
 use super::report::Counters;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
-use super::stage::Stage;
+use super::stage::ScriptState;
 use super::trace::Trace;
-use super::ways::Way;
-use super::witness::Witness;
+use super::ways::Connectivity;
+use super::witness::Recorder;
 use super::{Invariant, Violation};
 use hundi_engine::{Event as EngineEvent, Input};
 use hundi_journal::account::CustomerId;
@@ -33,7 +33,7 @@ pub(super) enum Phase {
     /// The fault phase: random payments, with faults and adversaries.
     Storm,
     /// A scripted experiment controls links and payments. No random faults occur.
-    Staged,
+    Scripted,
     /// The recovery phase: faults and adversaries have stopped, and all honest nodes are connected.
     Calm,
 }
@@ -42,32 +42,32 @@ pub(super) enum Phase {
 pub(super) struct Node {
     pub(super) device: Device,
     /// The index of the node's bank if it is a gateway, or `None` for a phone.
-    pub(super) site: Option<u32>,
+    pub(super) gateway_of: Option<u32>,
     /// The user's bank account, or `None` for a gateway.
     pub(super) customer: Option<CustomerId>,
     /// IDs of the links that are established or in their handshake.
     pub(super) links: BTreeSet<u64>,
     /// Commands that await a response, by ID.
-    pub(super) wishes: BTreeMap<u64, Wish>,
+    pub(super) pending_commands: BTreeMap<u64, PendingCommand>,
     pub(super) commands: u64,
     /// Hashes of received gossip, for deduplication. `waiting` holds gossip that the engine has yet
     /// to validate.
-    pub(super) heard: BTreeSet<[u8; 32]>,
+    pub(super) seen_gossip: BTreeSet<[u8; 32]>,
     pub(super) waiting: BTreeMap<u64, (u64, Vec<u8>)>,
     /// When the engine's timer fires next.
     pub(super) wake_ms: Option<u64>,
     /// If set, the node crashes after this many more actions.
-    pub(super) fuse: Option<u32>,
+    pub(super) crash_countdown: Option<u32>,
     /// Items that a gateway has buffered for submission to its bank.
-    pub(super) gathered: Vec<Vec<u8>>,
+    pub(super) submit_buffer: Vec<Vec<u8>>,
     /// Whether to crash during the next disk write.
     pub(super) crash_unsynced: bool,
     /// The adversary kind, or `None` for an honest node.
-    pub(super) scheme: Option<Kind>,
+    pub(super) adversary: Option<Kind>,
     /// The adversary's state. It is taken out while one of its hooks runs.
-    pub(super) mind: Option<Mind>,
+    pub(super) behaviour: Option<Behaviour>,
     /// The peers to which the node connects.
-    pub(super) way: Way,
+    pub(super) connectivity: Connectivity,
     /// Whether the node is switched off and must not restart automatically.
     pub(super) away: bool,
     /// All identities that the node has had, oldest first. A lost phone is replaced with new keys.
@@ -76,7 +76,7 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn is_honest(&self) -> bool {
-        self.scheme.is_none()
+        self.adversary.is_none()
     }
 }
 
@@ -89,16 +89,16 @@ pub(super) struct World {
     pub(super) schedule: Schedule,
     pub(super) trace: Trace,
     pub(super) nodes: Vec<Node>,
-    pub(super) hosts: Vec<Host>,
-    pub(super) air: Air,
-    pub(super) people: Dice,
-    pub(super) ways: Dice,
+    pub(super) hosts: Vec<BankHost>,
+    pub(super) radio: RadioState,
+    pub(super) people_rng: Prng,
+    pub(super) ways_rng: Prng,
     /// Total idle time skipped, which does not count towards the scenario's duration.
     pub(super) slept_ms: u64,
-    pub(super) disks: Vec<Dice>,
-    pub(super) faults: BTreeMap<u8, Dice>,
-    pub(super) schemes: BTreeMap<u32, Dice>,
-    pub(super) truth: Truth,
+    pub(super) disk_rngs: Vec<Prng>,
+    pub(super) fault_rngs: BTreeMap<u8, Prng>,
+    pub(super) adversary_rngs: BTreeMap<u32, Prng>,
+    pub(super) truth: GroundTruth,
     pub(super) coverage: Coverage,
     pub(super) counters: Counters,
     pub(super) violation: Option<Violation>,
@@ -107,12 +107,12 @@ pub(super) struct World {
     pub(super) canary: Option<Bug>,
     pub(super) verifier: SharedVerifier,
     /// Collects the trace for the independent auditor.
-    pub(super) witness: Witness,
+    pub(super) recorder: Recorder,
     /// State of the scripted experiment, if this run is one.
-    pub(super) stage: Option<Stage>,
+    pub(super) script: Option<ScriptState>,
     /// The recording or replay in progress. `differs` is the first event that deviated from the
     /// recording, and `stopped` ends a replay early.
-    pub(super) watch: Option<Watch>,
+    pub(super) replay_mode: Option<ReplayMode>,
     pub(super) differs: Option<u64>,
     pub(super) stopped: bool,
 }
@@ -128,12 +128,12 @@ impl World {
             let Some(event) = self.schedule.next(until_ms) else { return };
             self.trace.event(self.now_ms(), &event);
             let caption = self.caption(&event);
-            self.happen(event);
-            self.watched(caption);
+            self.dispatch(event);
+            self.record_or_compare(caption);
         }
     }
 
-    fn happen(&mut self, event: Event) {
+    fn dispatch(&mut self, event: Event) {
         match event {
             Event::Scan { node } => self.scan(node),
             Event::LinkUp { link, end } => self.link_up(link, end),
@@ -145,27 +145,27 @@ impl World {
             Event::Person { node } => self.person_acts(node),
             Event::Shown { payer, payee, request } => self.request_shown(payer, payee, *request),
             Event::Restart { node } => self.restart(node),
-            Event::Fault { kind, count, waited } => self.fault_strikes(kind, count, waited),
-            Event::Recovers { kind, node } => self.fault_passes(kind, node),
+            Event::Fault { kind, count, waited } => self.handle_fault(kind, count, waited),
+            Event::Recovers { kind, node } => self.end_fault(kind, node),
             Event::Submit { site } => self.submit(site),
             Event::Rescan { site } => self.rescan(site),
-            Event::Tells { site } => self.tell_payees(site),
+            Event::Tells { site } => self.notify_payees(site),
             Event::BankSynced { bank, life } => self.bank_synced(bank, life),
             Event::BankTick { bank } => self.bank_tick(bank),
-            Event::Bulletin { bank } => self.bank_signs_the_time(bank),
+            Event::Bulletin { bank } => self.sign_bulletin(bank),
             Event::Renew { bank, author } => self.renew(bank, author),
-            Event::Operator { bank } => self.operator_comes(bank),
-            Event::Scheme { node } => self.scheme(node),
+            Event::Operator { bank } => self.recover_halted_bank(bank),
+            Event::Scheme { node } => self.tick_adversary(node),
             Event::Inspect => self.inspect(),
-            Event::Leaves { node } => self.leaves_home(node),
-            Event::SwitchedOff { node } => self.switched_off(node),
-            Event::Sleeps { days } => self.sleeps(days),
-            Event::PaysIn { bank } => self.pays_in(bank),
+            Event::Leaves { node } => self.request_and_switch_off(node),
+            Event::SwitchedOff { node } => self.switch_off(node),
+            Event::Sleeps { days } => self.skip_idle_day(days),
+            Event::PaysIn { bank } => self.deposit_cash(bank),
         }
     }
 
     /// Reports an invariant violation. The first one ends the run.
-    pub(super) fn violated(&mut self, invariant: Invariant, what: String) {
+    pub(super) fn report_violation(&mut self, invariant: Invariant, what: String) {
         let at_ms = self.now_ms();
         self.violation.get_or_insert(Violation { invariant, what, at_ms });
     }
@@ -178,7 +178,7 @@ impl World {
     pub(super) fn input(&mut self, node: u32, input: Input) {
         let now_ms = self.now_ms();
         let actions = self.nodes[node as usize].device.handle(now_ms, input, &mut self.trace);
-        self.carry_out(node, actions);
+        self.execute_actions(node, actions);
     }
 
     fn wake(&mut self, node: u32, life: u32) {
@@ -204,19 +204,19 @@ impl World {
             return;
         }
         // The disk writer completes one to four queued batches at a time.
-        let count = self.disks[node as usize].between(1, 4) as usize;
+        let count = self.disk_rngs[node as usize].between(1, 4) as usize;
         let actions = device.synced(now_ms, count, &mut self.trace);
         if device.disk.unsynced() > 0 {
             self.sync_later(node);
         }
-        self.carry_out(node, actions);
+        self.execute_actions(node, actions);
     }
 
     /// Schedules the completion of the oldest pending write, after a random disk latency.
     fn sync_later(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let life = device.life;
-        let dice = &mut self.disks[node as usize];
+        let dice = &mut self.disk_rngs[node as usize];
         let wait_ms = match device.disk.health {
             super::disk::Health::Slow => dice.between(1_000, 8_000),
             _ if dice.percent(5) => dice.between(20, 400),
@@ -227,36 +227,37 @@ impl World {
 
     /// Executes a device's actions in order. Stops if the device crashes, as it does when its crash
     /// countdown reaches zero.
-    pub(super) fn carry_out(&mut self, node: u32, actions: Vec<Action>) {
-        self.witness_disk(node);
+    pub(super) fn execute_actions(&mut self, node: u32, actions: Vec<Action>) {
+        self.record_disk_writes(node);
         if let Some(breach) = self.node(node).device.breach.take() {
-            self.violated(Invariant::Contract, format!("node {node}: {breach}"));
+            self.report_violation(Invariant::Contract, format!("node {node}: {breach}"));
         }
         for action in actions {
-            if let Some(left) = self.nodes[node as usize].fuse {
+            if let Some(left) = self.nodes[node as usize].crash_countdown {
                 if left == 0 {
                     return self.crash(node);
                 }
-                self.node(node).fuse = Some(left - 1);
+                self.node(node).crash_countdown = Some(left - 1);
             }
-            self.carry_out_one(node, action);
+            self.execute_action(node, action);
             if !self.node(node).device.is_up() {
                 return;
             }
         }
     }
 
-    fn carry_out_one(&mut self, node: u32, action: Action) {
+    fn execute_action(&mut self, node: u32, action: Action) {
         match action {
             Action::Send(link, bytes) => self.send(node, link.0, bytes),
             Action::Publish(bytes) => self.publish(node, &bytes, None),
-            Action::Validate(handle, verdict) => self.gossip_judged(node, handle, verdict),
+            Action::Validate(handle, verdict) => self.handle_gossip_verdict(node, handle, verdict),
             Action::Close(link, reason) => self.close(node, link.0, reason),
-            Action::Answer(id, answer) => self.answered(node, id, answer),
-            Action::Event(event, item) => self.event(node, event, item),
+            Action::Answer(id, answer) => self.handle_answer(node, id, answer),
+            Action::Event(event, item) => self.handle_engine_event(node, event, item),
             Action::Syncing => {
                 if std::mem::take(&mut self.node(node).crash_unsynced) {
-                    self.node(node).fuse = Some(self.disks[node as usize].below(4) as u32);
+                    self.node(node).crash_countdown =
+                        Some(self.disk_rngs[node as usize].below(4) as u32);
                 }
                 if self.node(node).device.disk.unsynced() == 1 {
                     self.sync_later(node);
@@ -275,12 +276,12 @@ impl World {
         }
     }
 
-    fn event(&mut self, node: u32, event: EngineEvent, item: Option<Vec<u8>>) {
-        if let Some(bank) = self.node(node).site {
-            self.gather(node, bank, &event, item);
+    fn handle_engine_event(&mut self, node: u32, event: EngineEvent, item: Option<Vec<u8>>) {
+        if let Some(bank) = self.node(node).gateway_of {
+            self.handle_gateway_event(node, bank, &event, item);
         }
-        self.watched_by_stage(node, &event);
-        self.told(node, &event);
+        self.record_arrival(node, &event);
+        self.check_engine_event(node, &event);
     }
 
     /// Crashes a node, keeping a random prefix of its pending writes, and schedules its restart.
@@ -289,30 +290,33 @@ impl World {
             return;
         }
         if self.phase == Phase::Calm {
-            self.violated(Invariant::Contract, format!("node {node} goes down in the calm"));
+            self.report_violation(
+                Invariant::Contract,
+                format!("node {node} goes down in the calm"),
+            );
         }
         self.counters.crashes += 1;
-        let dice = &mut self.disks[node as usize];
+        let dice = &mut self.disk_rngs[node as usize];
         let at = &mut self.nodes[node as usize];
         let kept = dice.below(at.device.disk.unsynced() as u64 + 1) as usize;
-        self.witness_crash(node, kept);
+        self.record_device_crash(node, kept);
         let at = &mut self.nodes[node as usize];
         at.device.crash(kept);
-        at.fuse = None;
+        at.crash_countdown = None;
         at.wake_ms = None;
         at.waiting.clear();
-        at.heard.clear();
-        at.gathered.clear();
+        at.seen_gossip.clear();
+        at.submit_buffer.clear();
         let links = std::mem::take(&mut at.links);
-        let wishes = std::mem::take(&mut at.wishes);
+        let wishes = std::mem::take(&mut at.pending_commands);
         for link in links {
             self.drop_link(link);
         }
-        self.wishes_lost(node, wishes);
+        self.retry_interrupted_payments(node, wishes);
         if let Some(bank) = self.hosted_by(node) {
             self.crash_bank(bank);
         }
-        let wait_ms = self.disks[node as usize].between(500, 240_000);
+        let wait_ms = self.disk_rngs[node as usize].between(500, 240_000);
         self.schedule.after(wait_ms, Event::Restart { node });
     }
 
@@ -321,7 +325,7 @@ impl World {
     fn store_failed(&mut self, node: u32) {
         let now_ms = self.now_ms();
         let actions = self.nodes[node as usize].device.persist_failed(now_ms, &mut self.trace);
-        self.carry_out(node, actions);
+        self.execute_actions(node, actions);
         self.crash(node);
     }
 
@@ -331,7 +335,7 @@ impl World {
             return;
         }
         if self.phase == Phase::Calm {
-            self.node(node).device.mend();
+            self.node(node).device.clear_disk_faults();
         }
         let started = self.node(node).device.start();
         let failed_reads = self.node(node).device.disk.failed_reads.take();
@@ -339,15 +343,15 @@ impl World {
             if failed_reads > 0 {
                 return self.schedule.after(10_000, Event::Restart { node });
             }
-            return self.violated(Invariant::Durable, format!("node {node}: {}", error.0));
+            return self.report_violation(Invariant::Durable, format!("node {node}: {}", error.0));
         }
-        self.compare_openings(node);
-        self.still_there(node);
+        self.compare_load_paths(node);
+        self.check_payments_survived(node);
         self.input(node, Input::Tick);
         if let Some(bank) = self.hosted_by(node) {
             self.start_bank(bank);
         }
-        if let Some(bank) = self.node(node).site {
+        if let Some(bank) = self.node(node).gateway_of {
             self.publish_records(node, bank);
             self.schedule.after(1_000, Event::Rescan { site: node });
         }

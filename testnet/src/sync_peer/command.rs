@@ -95,15 +95,15 @@ impl Command {
         let line = str::from_utf8(line).map_err(|_| LineError::NotText)?;
         let fields: Vec<&str> = line.split(' ').collect();
         Ok(match fields.as_slice() {
-            ["network", definition] => Command::Network(bytes(definition)?),
+            ["network", definition] => Command::Network(parse_hex(definition)?),
             ["own", author] => {
-                let author = codec::decode(&bytes(author)?, AUTHOR_BYTES);
+                let author = codec::decode(&parse_hex(author)?, AUTHOR_BYTES);
                 Command::Own(author.map_err(|_| LineError::Author)?)
             }
-            ["scope", bits, prefix @ ..] => Command::Scope(range(bits, prefix)?),
-            ["item", item] => Command::Item(bytes(item)?),
-            ["open", side, hash, flags @ ..] => Command::Open(opening(side, hash, flags)?),
-            ["message", message] => Command::Message(bytes(message)?),
+            ["scope", bits, prefix @ ..] => Command::Scope(parse_range(bits, prefix)?),
+            ["item", item] => Command::Item(parse_hex(item)?),
+            ["open", side, hash, flags @ ..] => Command::Open(parse_opening(side, hash, flags)?),
+            ["message", message] => Command::Message(parse_hex(message)?),
             ["digest"] => Command::Digest,
             ["items"] => Command::Items,
             ["quit"] => Command::Quit,
@@ -112,17 +112,17 @@ impl Command {
     }
 }
 
-fn bytes(field: &str) -> Result<Vec<u8>, LineError> {
+fn parse_hex(field: &str) -> Result<Vec<u8>, LineError> {
     HEXLOWER.decode(field.as_bytes()).map_err(|_| LineError::Hex)
 }
 
 /// Parses a scope range in its wire form: the prefix has exactly as many bytes as `bits` needs, and
 /// is omitted for 0 bits.
-fn range(bits: &str, prefix: &[&str]) -> Result<Range, LineError> {
+fn parse_range(bits: &str, prefix: &[&str]) -> Result<Range, LineError> {
     let number: u8 = bits.parse().map_err(|_| LineError::Range)?;
     let prefix = match prefix {
         [] => Vec::new(),
-        [prefix] if !prefix.is_empty() => bytes(prefix)?,
+        [prefix] if !prefix.is_empty() => parse_hex(prefix)?,
         _ => return Err(LineError::Unknown),
     };
     let mut first = [0; 8];
@@ -132,7 +132,7 @@ fn range(bits: &str, prefix: &[&str]) -> Result<Range, LineError> {
     Range::new(number, u64::from_be_bytes(first)).ok_or(LineError::Range)
 }
 
-fn opening(side: &str, hash: &str, flags: &[&str]) -> Result<Opening, LineError> {
+fn parse_opening(side: &str, hash: &str, flags: &[&str]) -> Result<Opening, LineError> {
     let initiator = match side {
         "initiator" => true,
         "responder" => false,
@@ -148,7 +148,7 @@ fn opening(side: &str, hash: &str, flags: &[&str]) -> Result<Opening, LineError>
     if differs && !initiator {
         return Err(LineError::Differs);
     }
-    let handshake_hash = bytes(hash)?.try_into().map_err(|_| LineError::HandshakeHash)?;
+    let handshake_hash = parse_hex(hash)?.try_into().map_err(|_| LineError::HandshakeHash)?;
     Ok(Opening { initiator, handshake_hash, force, differs })
 }
 
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn one_command_has_one_spelling() {
+    fn parser_accepts_only_canonical_spelling() {
         let hash = "07".repeat(32);
         let opening = |force, differs| {
             Ok(Command::Open(Opening { initiator: true, handshake_hash: [7; 32], force, differs }))

@@ -1,7 +1,7 @@
 //! The node behind `sync-peer`: an in-memory replica with at most one sync session, driven only by
 //! commands.
 
-use super::Answer;
+use super::Response;
 use super::command::{Command, LineError, Opening};
 use data_encoding::HEXLOWER;
 use hundi_ledger::id::AuthorId;
@@ -13,7 +13,7 @@ use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Tags of the two message types that open a session.
-const OPENINGS: [u8; 2] = [1, 2];
+const OPENING_TAGS: [u8; 2] = [1, 2];
 
 /// An in-memory node driven by `sync-peer` commands.
 pub(super) struct Peer {
@@ -21,7 +21,7 @@ pub(super) struct Peer {
     own: BTreeSet<AuthorId>,
     scope: Range,
     replica: Replica,
-    shelf: BTreeMap<Key, Vec<u8>>,
+    items: BTreeMap<Key, Vec<u8>>,
     /// Whether an item or session has been processed. After that, `own` and `scope` cannot change.
     begun: bool,
     link: Option<Link>,
@@ -52,7 +52,7 @@ impl Peer {
             own: BTreeSet::new(),
             scope: Range::ALL,
             replica: Replica::new(network.clone()),
-            shelf: BTreeMap::new(),
+            items: BTreeMap::new(),
             begun: false,
             link: None,
             network,
@@ -60,10 +60,10 @@ impl Peer {
     }
 
     /// Executes a command. The initial `network` command creates the node.
-    pub(super) fn carry_out(
+    pub(super) fn execute(
         peer: &mut Option<Self>,
         command: Command,
-        answer: &mut Answer,
+        answer: &mut Response,
     ) -> Result<(), LineError> {
         match command {
             Command::Quit => Ok(()),
@@ -77,27 +77,27 @@ impl Peer {
         }
     }
 
-    fn command(&mut self, command: Command, answer: &mut Answer) -> Result<(), LineError> {
+    fn command(&mut self, command: Command, answer: &mut Response) -> Result<(), LineError> {
         match command {
             Command::Network(_) | Command::Quit => {}
             Command::Own(_) | Command::Scope(_) if self.begun => return Err(LineError::TooLate),
             Command::Own(author) => {
                 self.own.insert(author);
-                self.begin_again();
+                self.reset_replica();
             }
             Command::Scope(range) => {
                 self.scope = range;
-                self.begin_again();
+                self.reset_replica();
             }
             Command::Item(item) => {
-                let status = self.take(&item)?;
-                answer.line(format_args!("taken {}", name(status)));
+                let status = self.apply_item(&item)?;
+                answer.line(format_args!("taken {}", status_name(status)));
             }
             Command::Open(opening) => self.open(opening, answer),
-            Command::Message(message) => return self.hear(&message, answer),
+            Command::Message(message) => return self.handle_message(&message, answer),
             Command::Digest => answer.line(format_args!("digest {}", self.replica.digest())),
             Command::Items => {
-                let items = self.shelf.values();
+                let items = self.items.values();
                 items.for_each(|item| answer.line(format_args!("item {}", HEXLOWER.encode(item))));
             }
         }
@@ -106,19 +106,19 @@ impl Peer {
 
     /// Recreates the empty replica with the current scope and own authors, whose items are kept
     /// even outside the scope.
-    fn begin_again(&mut self) {
+    fn reset_replica(&mut self) {
         self.replica = Replica::scoped(self.network.clone(), self.scope, self.own.clone());
     }
 
-    fn take(&mut self, bytes: &[u8]) -> Result<Status, LineError> {
+    fn apply_item(&mut self, bytes: &[u8]) -> Result<Status, LineError> {
         self.begun = true;
         let item = Item::decode(&self.network.id(), bytes)?;
         let item = self.replica.trust().verify(item)?;
-        let applied = self.replica.apply(item, &self.shelf);
+        let applied = self.replica.apply(item, &self.items);
         for change in applied.changes {
             match change {
-                Change::Put { key, bytes } => drop(self.shelf.insert(key, bytes)),
-                Change::Delete { key } => drop(self.shelf.remove(&key)),
+                Change::Put { key, bytes } => drop(self.items.insert(key, bytes)),
+                Change::Delete { key } => drop(self.items.remove(&key)),
             }
         }
         Ok(applied.status)
@@ -126,7 +126,7 @@ impl Peer {
 
     /// Opens a session, replacing any current one. With the same handshake hash, items already
     /// offered are not offered again.
-    fn open(&mut self, opening: Opening, answer: &mut Answer) {
+    fn open(&mut self, opening: Opening, answer: &mut Response) {
         self.begun = true;
         let before = self.link.take().map(|mut link| {
             link.end();
@@ -143,38 +143,38 @@ impl Peer {
             ..Config::default()
         };
         let (initiator, hash) = (opening.initiator, &opening.handshake_hash);
-        let (session, outs) = Session::open(initiator, hash, &self.replica, &self.shelf, config);
+        let (session, outs) = Session::open(initiator, hash, &self.replica, &self.items, config);
         let link =
             Link { opening, session: Some(session), opened: initiator, offered: BTreeSet::new() };
         self.link = Some(link);
-        self.say(outs, answer);
+        self.handle_outputs(outs, answer);
     }
 
     /// Handles a message from the remote peer. Items are accepted at any time; other messages are
     /// ignored outside an open session.
-    fn hear(&mut self, message: &[u8], answer: &mut Answer) -> Result<(), LineError> {
+    fn handle_message(&mut self, message: &[u8], answer: &mut Response) -> Result<(), LineError> {
         let tag = message.first().copied();
         if tag != Some(TAG_ITEM) {
             let link = self.link.as_ref().ok_or(LineError::NoSession)?;
-            if !link.opening.initiator && tag.is_some_and(|tag| OPENINGS.contains(&tag)) {
-                self.opened_by_the_other_side(answer);
+            if !link.opening.initiator && tag.is_some_and(|tag| OPENING_TAGS.contains(&tag)) {
+                self.handle_remote_open(answer);
             }
         }
         let running = self.link.as_mut().filter(|link| link.opened || tag == Some(TAG_ITEM));
         let Some(session) = running.and_then(|link| link.session.as_mut()) else {
             match message {
                 [TAG_ITEM, item @ ..] => {
-                    answer.line(format_args!("taken {}", name(self.take(item)?)))
+                    answer.line(format_args!("taken {}", status_name(self.apply_item(item)?)))
                 }
                 _ => answer.line(format_args!("ignored")),
             }
             return Ok(());
         };
-        match session.handle(message, &self.replica, &self.shelf) {
+        match session.handle(message, &self.replica, &self.items) {
             Ok(outs) if outs.is_empty() && tag == Some(TAG_ITEM) => {
                 answer.line(format_args!("taken unverified"));
             }
-            Ok(outs) => self.say(outs, answer),
+            Ok(outs) => self.handle_outputs(outs, answer),
             Err(error) => {
                 answer.line(format_args!("error session: {error}"));
                 answer.line(format_args!("done false"));
@@ -186,7 +186,7 @@ impl Peer {
 
     /// Handles an opening message from the remote peer. Starts a new session if the current one was
     /// already opened.
-    fn opened_by_the_other_side(&mut self, answer: &mut Answer) {
+    fn handle_remote_open(&mut self, answer: &mut Response) {
         let again = self.link.as_ref().filter(|link| link.opened).map(|link| link.opening);
         if let Some(opening) = again {
             self.open(opening, answer);
@@ -195,7 +195,7 @@ impl Peer {
     }
 
     /// Processes a session's outputs in order, and writes the response lines.
-    fn say(&mut self, outs: Vec<Out>, answer: &mut Answer) {
+    fn handle_outputs(&mut self, outs: Vec<Out>, answer: &mut Response) {
         for out in outs {
             match out {
                 Out::Send(message) => {
@@ -203,13 +203,13 @@ impl Peer {
                 }
                 Out::SendItem(key) => {
                     // Skip an item that has been deleted since the session queued it.
-                    if let Some(item) = self.shelf.item(&key) {
+                    if let Some(item) = self.items.item(&key) {
                         let message = [&[TAG_ITEM][..], &item].concat();
                         answer.line(format_args!("message {}", HEXLOWER.encode(&message)));
                     }
                 }
-                Out::Received(item) => match self.take(&item) {
-                    Ok(status) => answer.line(format_args!("taken {}", name(status))),
+                Out::Received(item) => match self.apply_item(&item) {
+                    Ok(status) => answer.line(format_args!("taken {}", status_name(status))),
                     Err(error) => answer.line(format_args!("error {error}")),
                 },
                 Out::Done { in_sync } => {
@@ -221,7 +221,7 @@ impl Peer {
     }
 }
 
-fn name(status: Status) -> &'static str {
+fn status_name(status: Status) -> &'static str {
     match status {
         Status::Stored => "stored",
         Status::Cached => "cached",

@@ -85,7 +85,7 @@ pub(crate) fn list(binaries: Vec<Binary>) -> Result<Vec<Test>> {
         let reasons = ignore_reasons(&report);
         for name in names(&[])? {
             let (suite, needs) = match ignored.contains(&name) {
-                true => suite::declared(reasons.get(&*name).unwrap_or(&""))
+                true => suite::parse_declaration(reasons.get(&*name).unwrap_or(&""))
                     .with_context(|| format!("{} {name} is in no suite", binary.id))?,
                 false => (QUICK, Vec::new()),
             };
@@ -171,14 +171,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_are_read_from_the_harness() {
+    fn ignore_reasons_are_parsed_from_harness_output() {
         let report =
             "running 2 tests\ntest a::b ... ignored, long: many, many\ntest c ... ignored\n";
         assert_eq!(ignore_reasons(report), BTreeMap::from([("a::b", "long: many, many")]));
     }
 
     #[test]
-    fn test_functions_are_found_behind_their_attributes() {
+    fn only_functions_with_test_attributes_are_listed() {
         let source = "fn helper() {}\n#[test]\n#[ignore = \"long: x\"]\nfn a() {\n fn inner() {}\n}\n\
             #[tokio::test(start_paused = true)]\nasync fn b(\n) {}\n#[test]\nfn $name() {}\nfn c() {}";
         assert_eq!(test_functions(source).collect::<Vec<_>>(), ["a", "b"]);

@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_install_script_knows_every_need() {
+    fn install_script_covers_every_prerequisite() {
         let script = include_str!("../../install.sh");
         for Need { name, .. } in NEEDS {
             assert!(script.contains(&format!("\n    {name})")), "{name}");

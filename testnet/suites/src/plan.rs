@@ -75,7 +75,7 @@ mod tests {
     use std::rc::Rc;
 
     #[test]
-    fn the_quick_suite_and_the_shards_run_everything_once() {
+    fn quick_suite_and_shards_cover_each_test_once() {
         let binary = Rc::new(Binary { id: "a".into(), path: "a".into(), package_dir: ".".into() });
         let suites = SUITES.iter().map(|it| it.0).filter(|it| *it != LINT).cycle();
         let test = |(number, suite): (usize, _)| Test {
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn commits_reach_every_shard() {
+    fn commit_hashes_map_to_every_shard() {
         let reached: BTreeSet<_> = (0..64).map(|it| shard_of(&format!("{it:07x}abc"))).collect();
         assert!(reached.into_iter().eq(1..=shards()));
     }

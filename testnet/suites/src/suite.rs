@@ -106,7 +106,7 @@ pub(crate) fn named(name: &str) -> Result<&'static str> {
 
 /// Parses the text of `#[ignore = "…"]`, either `SUITE: needs A, B` or `SUITE: any reason`. Returns
 /// the suite and its prerequisites.
-pub(crate) fn declared(text: &str) -> Result<(&'static str, Vec<&'static str>)> {
+pub(crate) fn parse_declaration(text: &str) -> Result<(&'static str, Vec<&'static str>)> {
     let (suite, rest) = text
         .split_once(": ")
         .context(r#"write #[ignore = "SUITE: reason"] or #[ignore = "SUITE: needs A, B"]"#)?;
@@ -124,20 +124,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_declaration_names_a_suite_and_its_needs() {
-        assert_eq!(declared("long: thousands of sets").unwrap(), ("long", vec![]));
+    fn declaration_yields_suite_and_prerequisites() {
+        assert_eq!(parse_declaration("long: thousands of sets").unwrap(), ("long", vec![]));
         assert_eq!(
-            declared("quick: needs chromium, page").unwrap(),
+            parse_declaration("quick: needs chromium, page").unwrap(),
             (QUICK, vec!["chromium", "page"])
         );
     }
 
     #[test]
-    fn a_declaration_that_would_never_run_is_refused() {
+    fn invalid_declarations_are_rejected() {
         for text in
             ["", "flaky", "later: too slow", "browser: needs firefox", "browser: needs page,axe"]
         {
-            assert!(declared(text).is_err(), "{text:?}");
+            assert!(parse_declaration(text).is_err(), "{text:?}");
         }
     }
 

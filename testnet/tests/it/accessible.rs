@@ -1,17 +1,17 @@
 //! Accessibility tests: axe-core checks every screen, in light and dark mode and in both languages.
 //! `testnet/test.sh --strict` downloads axe-core.
 
-use crate::clerks::{Desk, follow};
-use crate::phones::{ask, paste};
+use crate::clerks::{BackOffice, click_link};
+use crate::phones::{paste, request_payment};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::town::paths;
 use serde_json::{Value, json};
 
 /// Runs the axe-core accessibility rules in a browser window. Holds axe-core's source.
-pub(crate) struct Judge(String);
+pub(crate) struct AxeChecker(String);
 
-impl Judge {
+impl AxeChecker {
     pub(crate) fn new() -> Self {
         let axe = paths::tools().unwrap().join("axe/node_modules/axe-core/axe.min.js");
         Self(
@@ -21,7 +21,7 @@ impl Judge {
     }
 
     /// Panics if axe-core reports a violation on the current screen.
-    pub(crate) fn look(&self, window: &Window<'_>, screen: &str) {
+    pub(crate) fn assert_accessible(&self, window: &Window<'_>, screen: &str) {
         window.run(&self.0).unwrap();
         // Cancel animations, so that elements are checked in their final state.
         window.run("document.getAnimations().forEach((it) => it.cancel())").unwrap();
@@ -37,27 +37,27 @@ impl Judge {
 
 #[test]
 #[ignore = "browser: needs chromium, axe"]
-fn axe_finds_nothing_at_the_desk() {
-    let (judge, desk, driver) = (Judge::new(), Desk::open(), Driver::start().unwrap());
-    let cheat = desk.have_a_day();
+fn back_office_has_no_axe_violations() {
+    let (axe, desk, driver) = (AxeChecker::new(), BackOffice::open(), Driver::start().unwrap());
+    let cheat = desk.submit_sample_payments();
     for (login, dark) in [("meera", false), ("ravi", true)] {
         let window = desk.log_in(&driver, login, "admin", dark);
-        judge.look(&window, "today");
+        axe.assert_accessible(&window, "today");
         for screen in
             ["Customers", "Invitations", "Limits", "Reviews", "Approvals", "Books", "Staff"]
         {
-            follow(&window, screen);
+            click_link(&window, screen);
             window.sees(screen).unwrap();
-            judge.look(&window, screen);
+            axe.assert_accessible(&window, screen);
         }
-        follow(&window, "Customers");
-        follow(&window, "Asha");
+        click_link(&window, "Customers");
+        click_link(&window, "Asha");
         window.sees("for devices").unwrap();
-        judge.look(&window, "customer");
+        axe.assert_accessible(&window, "customer");
         let customer = window.run("return location.hash").unwrap();
-        follow(&window, "रवि की चाय");
+        click_link(&window, "रवि की चाय");
         window.sees("Payment of").unwrap();
-        judge.look(&window, "payment");
+        axe.assert_accessible(&window, "payment");
         window.run(&format!("location.hash = {customer}")).unwrap();
         window.sees("for devices").unwrap();
         for (place, title) in [
@@ -73,107 +73,108 @@ fn axe_finds_nothing_at_the_desk() {
         ] {
             window.run(&format!("location.hash = '#/{place}'")).unwrap();
             window.sees(title).unwrap();
-            judge.look(&window, &place);
+            axe.assert_accessible(&window, &place);
         }
     }
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn axe_finds_nothing_on_any_screen() {
-    let judge = Judge::new();
+fn wallet_has_no_axe_violations() {
+    let axe = AxeChecker::new();
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     for dark in [false, true] {
         let names = [format!("Ravi {dark}"), format!("Asha {dark}")];
         let ravi = bank.arrive(&driver, &names[0], dark).unwrap();
         crate::set_midday_zone(&ravi);
-        judge.look(&ravi, "invited");
-        bank.join(&ravi, |window| judge.look(window, "digits")).unwrap();
+        axe.assert_accessible(&ravi, "invited");
+        bank.join(&ravi, |window| axe.assert_accessible(window, "digits")).unwrap();
         let asha = bank.welcome(&driver, &names[1], dark).unwrap();
-        crate::phones::mostly_pays(&asha);
+        crate::phones::use_payer_home(&asha);
         if dark {
             ravi.press("हिन्दी").unwrap();
             ravi.sees("पैसे लें").unwrap();
-            judge.look(&ravi, "home in Hindi");
+            axe.assert_accessible(&ravi, "home in Hindi");
             ravi.press("English").unwrap();
         }
-        judge.look(&ravi, "home");
+        axe.assert_accessible(&ravi, "home");
         let code = bank.dir().join("code.png");
-        ask(&ravi, "70", "lunch", &code);
-        judge.look(&ravi, "request");
+        request_payment(&ravi, "70", "lunch", &code);
+        axe.assert_accessible(&ravi, "request");
         asha.press("Pay somebody").unwrap();
-        judge.look(&asha, "pay");
+        axe.assert_accessible(&asha, "pay");
         paste(&asha, "nonsense");
         asha.sees("This is not a request for money").unwrap();
-        judge.look(&asha, "pay, refused");
+        axe.assert_accessible(&asha, "pay, refused");
         asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
         asha.sees("lunch").unwrap();
-        judge.look(&asha, "confirm");
+        axe.assert_accessible(&asha, "confirm");
         asha.press("Pay ₹70").unwrap();
         ravi.sees("from Asha").unwrap();
-        judge.look(&ravi, "received");
+        axe.assert_accessible(&ravi, "received");
         asha.sees("●●●").unwrap();
-        judge.look(&asha, "paid");
+        axe.assert_accessible(&asha, "paid");
         asha.press("Done").unwrap();
-        judge.look(&asha, "a customer's first screen");
+        axe.assert_accessible(&asha, "a customer's first screen");
         asha.press("All payments").unwrap();
-        judge.look(&asha, "history");
+        axe.assert_accessible(&asha, "history");
         asha.press("Back").unwrap();
         asha.press("until").unwrap();
-        judge.look(&asha, "limit");
+        axe.assert_accessible(&asha, "limit");
         asha.press("Lock").unwrap();
-        judge.look(&asha, "lock");
+        axe.assert_accessible(&asha, "lock");
         asha.press("Back").unwrap();
         asha.press("Your account").unwrap();
         asha.sees("Open it at your bank").unwrap();
-        judge.look(&asha, "account");
+        axe.assert_accessible(&asha, "account");
         asha.press("Back").unwrap();
         asha.press("Back").unwrap();
         ravi.press("Next customer").unwrap();
         let screens = [("today", "evening"), ("All payments", "sales"), ("lunch", "a payment")];
         for (button, screen) in screens.into_iter().chain([("Give it back", "refund")]) {
             ravi.press(button).unwrap();
-            judge.look(&ravi, screen);
+            axe.assert_accessible(&ravi, screen);
         }
         ravi.press("Not now").unwrap();
         ravi.press("Done").unwrap();
-        ask(&ravi, "2000", "rice", &code);
+        request_payment(&ravi, "2000", "rice", &code);
         asha.press("Pay somebody").unwrap();
         asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
         asha.sees("Your bank pays it").unwrap();
-        judge.look(&asha, "confirm what is above the limit");
+        axe.assert_accessible(&asha, "confirm what is above the limit");
         asha.press("from your account").unwrap();
         asha.sees("●●●").unwrap();
-        judge.look(&asha, "paid from the account");
+        axe.assert_accessible(&asha, "paid from the account");
         asha.press("Done").unwrap();
         ravi.press("Next customer").unwrap();
         ravi.press("Get paid").unwrap();
         ravi.press("Make a code for the wall").unwrap();
         ravi.sees("Print").unwrap();
-        judge.look(&ravi, "poster");
+        axe.assert_accessible(&ravi, "poster");
         ravi.picture(Some(".code"), &code).unwrap();
         asha.press("Pay somebody").unwrap();
         asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
         asha.sees("Keep them").unwrap();
         asha.run("document.querySelector('input[type=checkbox]').click()").unwrap();
-        judge.look(&asha, "confirm the code on a wall");
+        axe.assert_accessible(&asha, "confirm the code on a wall");
         asha.write("input[inputmode]", "5").unwrap();
         asha.press("Pay ₹5").unwrap();
         asha.sees("●●●").unwrap();
         asha.press("Done").unwrap();
         asha.press("Pay somebody").unwrap();
         asha.press("Saved payees").unwrap();
-        judge.look(&asha, "people");
+        axe.assert_accessible(&asha, "people");
         asha.press("✎").unwrap();
-        judge.look(&asha, "person");
+        axe.assert_accessible(&asha, "person");
     }
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn axe_finds_nothing_at_the_counter() {
-    let (judge, bank, driver) = (Judge::new(), Counter::open().unwrap(), Driver::start().unwrap());
+fn customer_portal_has_no_axe_violations() {
+    let (axe, bank, driver) =
+        (AxeChecker::new(), Counter::open().unwrap(), Driver::start().unwrap());
     let page = format!("http://{}/counter", bank.people().unwrap());
     let client = bank.client();
     let people = [("Asha", "98765 43210"), ("Ravi's Tea", "98765 43211")].map(|(name, phone)| {
@@ -193,14 +194,14 @@ fn axe_finds_nothing_at_the_counter() {
             window.sees(title).unwrap();
             let is_there = || Ok(!window.text()?.contains("One moment"));
             window.until(is_there, "all of the screen").unwrap();
-            judge.look(&window, title);
+            axe.assert_accessible(&window, title);
         };
         window.go(&page).unwrap();
         look("", "Log in");
         look("join", "Open an account");
         window.go(url).unwrap();
         window.sees("Save and log in").unwrap();
-        judge.look(&window, "the first password");
+        axe.assert_accessible(&window, "the first password");
         window.write("#password", "correct horse battery").unwrap();
         window.press("Save and log in").unwrap();
         window.sees("You can pay online").unwrap();
@@ -208,7 +209,7 @@ fn axe_finds_nothing_at_the_counter() {
             look("me", "Log out");
             window.press("हिन्दी").unwrap();
             window.sees("लॉग आउट करें").unwrap();
-            judge.look(&window, "details in Hindi");
+            axe.assert_accessible(&window, "details in Hindi");
             window.press("English").unwrap();
         }
         for (place, title) in [
@@ -233,9 +234,9 @@ fn axe_finds_nothing_at_the_counter() {
         window.write("#sum", "12.50").unwrap();
         window.press("Continue").unwrap();
         window.sees("₹12.50").unwrap();
-        judge.look(&window, "before paying");
+        axe.assert_accessible(&window, "before paying");
         window.press("Pay ₹12.50").unwrap();
         window.sees("They have it now").unwrap();
-        judge.look(&window, "paid");
+        axe.assert_accessible(&window, "paid");
     }
 }

@@ -17,7 +17,7 @@ const ITEM_FREEZE: u8 = 4;
 const ITEM_PROOF: u8 = 6;
 
 /// Returns the cached recording of a simulation with a double spend and a lost phone.
-fn facts() -> Facts {
+fn recorded_run() -> Facts {
     static FACTS: OnceLock<Facts> = OnceLock::new();
     let facts = FACTS.get_or_init(|| {
         let parts = json!({
@@ -37,8 +37,8 @@ fn facts() -> Facts {
 /// Applies `change` to the recording, and asserts that the auditor reports a violation of
 /// `invariant` whose message contains `words`.
 #[track_caller]
-fn breaks(invariant: Invariant, words: &str, change: impl FnOnce(&mut Facts)) {
-    let mut facts = facts();
+fn assert_violation(invariant: Invariant, words: &str, change: impl FnOnce(&mut Facts)) {
+    let mut facts = recorded_run();
     change(&mut facts);
     let broken = judge(&facts).unwrap();
     let found = broken.iter().any(|it| it.invariant == invariant && it.what.contains(words));
@@ -47,7 +47,7 @@ fn breaks(invariant: Invariant, words: &str, change: impl FnOnce(&mut Facts)) {
 }
 
 /// Returns the index of a journal transaction that settles an honest payment.
-fn settlement(facts: &Facts) -> usize {
+fn settlement_index(facts: &Facts) -> usize {
     let accepted = |id: &[u8; 32]| facts.acceptances.iter().any(|one| one.entry == *id);
     let settles = facts.banks[0].transactions.iter().position(|one| {
         let debited = one.postings.iter().find(|posting| posting.amount < 0);
@@ -60,8 +60,8 @@ fn settlement(facts: &Facts) -> usize {
 }
 
 #[test]
-fn everything_that_is_judged_is_written_down() {
-    let facts = facts();
+fn recording_is_complete_and_passes_audit() {
+    let facts = recorded_run();
     let bank = &facts.banks[0];
     assert!(facts.liveness && facts.honest.len() >= 7);
     assert!(facts.signings.len() > 20 && facts.signings.iter().any(|one| one.durable.is_some()));
@@ -75,32 +75,32 @@ fn everything_that_is_judged_is_written_down() {
 }
 
 #[test]
-fn convergence() {
-    breaks(Invariant::Convergence, "another digest", |facts| {
+fn diverging_replica_is_detected() {
+    assert_violation(Invariant::Convergence, "another digest", |facts| {
         facts.moments[0].nodes[1].core.as_mut().unwrap().truncate(10);
     });
-    breaks(Invariant::Convergence, "another digest", |facts| {
+    assert_violation(Invariant::Convergence, "another digest", |facts| {
         facts.moments[0].nodes[1].digest.as_mut().unwrap()[0] ^= 1;
     });
 }
 
 #[test]
-fn no_honest_loss() {
+fn unpaid_honest_payee_is_detected() {
     // Remove every settlement: a single one might be a refused or returned payment, for which
     // nothing is owed.
-    breaks(Invariant::NoHonestLoss, "never paid", |facts| {
+    assert_violation(Invariant::NoHonestLoss, "never paid", |facts| {
         facts.banks[0].transactions.retain(|one| one.entry.is_none());
         facts.banks[0].answers.clear();
     });
-    breaks(Invariant::NoHonestLoss, "accepted as", |facts| {
+    assert_violation(Invariant::NoHonestLoss, "accepted as", |facts| {
         facts.acceptances[0].amount += 1;
     });
 }
 
 #[test]
-fn solvency() {
-    breaks(Invariant::Solvency, "with limit", |facts| {
-        let at = settlement(facts);
+fn settlement_above_limit_is_detected() {
+    assert_violation(Invariant::Solvency, "with limit", |facts| {
+        let at = settlement_index(facts);
         for posting in &mut facts.banks[0].transactions[at].postings {
             posting.amount *= 10_000;
         }
@@ -108,71 +108,71 @@ fn solvency() {
 }
 
 #[test]
-fn conservation() {
-    breaks(Invariant::Conservation, "does not balance", |facts| {
-        let at = settlement(facts);
+fn unbalanced_journal_is_detected() {
+    assert_violation(Invariant::Conservation, "does not balance", |facts| {
+        let at = settlement_index(facts);
         facts.banks[0].transactions[at].postings.pop();
     });
-    breaks(Invariant::Conservation, "below its postings", |facts| {
+    assert_violation(Invariant::Conservation, "below its postings", |facts| {
         facts.banks[0].balances[0].amount += 1;
     });
 }
 
 #[test]
-fn exactly_once() {
-    breaks(Invariant::ExactlyOnce, "of a promise of", |facts| {
-        let twice = facts.banks[0].transactions[settlement(facts)].clone();
+fn exactly_once_violations_are_detected() {
+    assert_violation(Invariant::ExactlyOnce, "of a promise of", |facts| {
+        let twice = facts.banks[0].transactions[settlement_index(facts)].clone();
         facts.banks[0].transactions.push(twice);
     });
-    breaks(Invariant::ExactlyOnce, "later", |facts| {
+    assert_violation(Invariant::ExactlyOnce, "later", |facts| {
         let answers = &mut facts.banks[0].answers;
         let mut other = answers.iter().find(|answer| answer.outcome == SETTLED).unwrap().clone();
         other.outcome = LATE;
         answers.push(other);
     });
-    breaks(Invariant::ExactlyOnce, "no copy that verifies", |facts| {
+    assert_violation(Invariant::ExactlyOnce, "no copy that verifies", |facts| {
         facts.banks[0].arrivals.clear();
     });
 }
 
 #[test]
-fn evidence() {
-    breaks(Invariant::Evidence, "holds no proof", |facts| {
+fn missing_proof_or_freeze_is_detected() {
+    assert_violation(Invariant::Evidence, "holds no proof", |facts| {
         let items = facts.items.clone();
         let core = facts.moments[0].nodes[1].core.as_mut().unwrap();
         core.retain(|item| items.bytes(*item)[0] != ITEM_PROOF);
     });
-    breaks(Invariant::Evidence, "froze nobody", |facts| {
+    assert_violation(Invariant::Evidence, "froze nobody", |facts| {
         let items = facts.items.clone();
         facts.banks[0].signed.retain(|item| items.bytes(*item)[0] != ITEM_FREEZE);
     });
 }
 
 #[test]
-fn no_framing() {
-    breaks(Invariant::NoFraming, "was not durable before", |facts| {
+fn unsafe_signing_by_honest_device_is_detected() {
+    assert_violation(Invariant::NoFraming, "was not durable before", |facts| {
         facts.departures[0].step = 0;
     });
-    breaks(Invariant::NoFraming, "it never made", |facts| facts.signings.clear());
-    breaks(Invariant::NoFraming, "contradict each other", |facts| {
+    assert_violation(Invariant::NoFraming, "it never made", |facts| facts.signings.clear());
+    assert_violation(Invariant::NoFraming, "contradict each other", |facts| {
         facts.honest.insert(facts.banks[0].draws[0].author);
     });
-    breaks(Invariant::NoFraming, "a key that was stopped", |facts| {
+    assert_violation(Invariant::NoFraming, "a key that was stopped", |facts| {
         let stop = |author: &_| Stop { author: *author, step: 0 };
         facts.stops.extend(facts.honest.iter().map(stop));
     });
 }
 
 #[test]
-fn bounded() {
-    breaks(Invariant::Bounded, "core entries", |facts| {
+fn oversized_replica_is_detected() {
+    assert_violation(Invariant::Bounded, "core entries", |facts| {
         facts.moments[0].nodes[1].counters.as_mut().unwrap().core_entries = 10_000;
     });
 }
 
 #[test]
-fn the_loss_rule() {
-    breaks(Invariant::LossRule, "before the end of claims", |facts| {
+fn loss_rule_violations_are_detected() {
+    assert_violation(Invariant::LossRule, "before the end of claims", |facts| {
         let mut released = facts.banks[0].transactions.iter_mut().filter(|one| {
             let from_reserve = |posting: &Posting| {
                 posting.amount < 0 && matches!(posting.account, Account::Reserve { .. })
@@ -181,7 +181,7 @@ fn the_loss_rule() {
         });
         released.next_back().unwrap().clock_s = 0;
     });
-    breaks(Invariant::LossRule, "there is no reason", |facts| {
+    assert_violation(Invariant::LossRule, "there is no reason", |facts| {
         let mut answers = facts.banks[0].answers.iter_mut();
         answers.find(|answer| answer.outcome == SETTLED && answer.amount > 0).unwrap().outcome =
             LATE;
@@ -189,15 +189,15 @@ fn the_loss_rule() {
 }
 
 #[test]
-fn records_of_a_bank() {
-    breaks(Invariant::BankRecords, "does not verify", |facts| {
+fn invalid_bank_records_are_detected() {
+    assert_violation(Invariant::BankRecords, "does not verify", |facts| {
         let last = *facts.banks[0].signed.last().unwrap();
         let mut forged = facts.items.bytes(last).to_vec();
         *forged.last_mut().unwrap() ^= 1;
         let forged = facts.items.note(&forged);
         facts.banks[0].signed.push(forged);
     });
-    breaks(Invariant::BankRecords, "names outcome 0", |facts| {
+    assert_violation(Invariant::BankRecords, "names outcome 0", |facts| {
         facts.banks[0].transactions.retain(|one| one.entry.is_none());
     });
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-judges");
 
 /// Metrics that every sync benchmark case must report.
-const FIGURES: [&str; 9] = [
+const METRICS: [&str; 9] = [
     "metadata_bytes_up",
     "metadata_bytes_down",
     "total_bytes",
@@ -25,7 +25,7 @@ fn number(of: &Value, name: &str) -> u64 {
 
 #[test]
 #[ignore = "long: a bench"]
-fn one_run_measures_every_case_and_says_what_held() {
+fn sync_bench_reports_every_case_and_target() {
     let dir = tempfile::tempdir().unwrap();
     let plot = dir.path().join("growth.svg");
     let mut command = Command::new(PROGRAM);
@@ -43,16 +43,16 @@ fn one_run_measures_every_case_and_says_what_held() {
         assert_eq!(one["held"], number(one, "measured") <= number(one, "limit"), "{one}");
         // Byte counts, round trips and sync results are the same on every machine; timings are not.
         let name = one["name"].as_str().unwrap();
-        let certain =
+        let is_deterministic =
             ["bytes", "trips", "equal", "hold", "gain"].iter().any(|it| name.contains(it));
-        assert!(!certain || name.contains("memory") || one["held"] == true, "{one}");
+        assert!(!is_deterministic || name.contains("memory") || one["held"] == true, "{one}");
     }
 
     let cases = report["cases"].as_array().unwrap();
     assert!(cases.len() > 15, "{}", cases.len());
     for case in cases {
         assert_eq!(case["unequal"], 0, "{case}");
-        for name in FIGURES {
+        for name in METRICS {
             assert!(case[name].is_number(), "{name} in {case}");
         }
         assert!(number(case, "peak_session_bytes") > 0, "memory was counted: {case}");
@@ -60,8 +60,8 @@ fn one_run_measures_every_case_and_says_what_held() {
         assert_eq!(number(case, "missing_bytes") > 0, differs, "{case}");
         assert_eq!(case["ratio_to_missing"].is_number(), differs);
         assert_eq!(number(case, "minimum_bytes") > 0, differs);
-        let said = number(case, "metadata_bytes");
-        assert!(said >= number(case, "minimum_bytes"), "below what is possible: {case}");
+        let metadata_bytes = number(case, "metadata_bytes");
+        assert!(metadata_bytes >= number(case, "minimum_bytes"), "below what is possible: {case}");
     }
     let walks = report["walks"].as_array().unwrap();
     assert_eq!(walks.len(), 2);
@@ -88,7 +88,7 @@ fn one_run_measures_every_case_and_says_what_held() {
 }
 
 #[test]
-fn a_plot_needs_the_case_that_it_draws() {
+fn sync_bench_rejects_invalid_case_selection() {
     let args = ["bench", "sync", "--only", "villages", "--plot", "none.svg"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();
     assert_eq!(output.status.code(), Some(2));
@@ -98,7 +98,7 @@ fn a_plot_needs_the_case_that_it_draws() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn connected_phones_pay_and_receive_their_outcomes() {
+fn mesh_bench_reports_latency_under_load() {
     let args = ["bench", "mesh", "--only", "load", "--json", "--phones", "8", "--seconds", "1"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
@@ -113,7 +113,7 @@ fn connected_phones_pay_and_receive_their_outcomes() {
 /// only counts are checked.
 #[test]
 #[ignore = "long: a bench"]
-fn a_crowd_stays_connected_and_everybody_hears_what_is_theirs() {
+fn crowd_bench_meets_its_targets() {
     let args = ["bench", "crowd", "--json", "--quick", "--seconds", "1"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
@@ -127,7 +127,7 @@ fn a_crowd_stays_connected_and_everybody_hears_what_is_theirs() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn two_banks_of_different_sizes_are_compared() {
+fn scale_bench_compares_two_bank_sizes() {
     let args = "bench scale --json --small 20 --large 200 --rounds 30 --seconds 1";
     let output = Command::new(PROGRAM).args(args.split(' ')).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
@@ -139,7 +139,7 @@ fn two_banks_of_different_sizes_are_compared() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn two_gateways_are_compared_and_followers_receive_every_event() {
+fn http_bench_meets_its_targets() {
     let args = "bench http --json --customers 20 --rounds 1 --seconds 1";
     let output = Command::new(PROGRAM).args(args.split(' ')).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);

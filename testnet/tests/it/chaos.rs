@@ -7,7 +7,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-judges");
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn real_programs_live_through_kills_stops_a_full_disk_and_damage() {
+fn processes_survive_kills_full_disk_and_corruption() {
     let args = ["chaos", "--json", "--kills", "36", "--seed", "3"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
@@ -53,7 +53,7 @@ fn real_programs_live_through_kills_stops_a_full_disk_and_damage() {
 }
 
 #[test]
-fn kills_or_minutes_and_not_both() {
+fn invalid_chaos_and_power_cut_flags_are_rejected() {
     let run = |args: &[&str]| Command::new(PROGRAM).args(args).output().unwrap().status.code();
     assert_eq!(run(&["chaos", "--kills", "1", "--minutes", "1"]), Some(2));
     assert_eq!(run(&["power-cut", "--cuts", "0"]), Some(2));

@@ -1,7 +1,7 @@
 //! Browser test of the hosted checkout, which simulates closing the tab after every step.
 
-use crate::accessible::Judge;
-use crate::phones::keep;
+use crate::accessible::AxeChecker;
+use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
@@ -56,14 +56,15 @@ fn log_in(window: &Window<'_>, phone: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn a_link_is_paid_once_although_the_page_is_closed_at_every_step() {
-    let (judge, bank, driver) = (Judge::new(), Counter::open().unwrap(), Driver::start().unwrap());
+fn payment_link_pays_once_despite_closed_tabs() {
+    let (axe, bank, driver) =
+        (AxeChecker::new(), Counter::open().unwrap(), Driver::start().unwrap());
     let (asha, meera) =
         (driver.open(PHONE, false).unwrap(), driver.open((1100, 700), true).unwrap());
     let check = |window: &Window<'_>, words: &str| {
         window.sees(words).unwrap();
-        judge.look(window, words);
-        keep(window, &format!("checkout-{words}"));
+        axe.assert_accessible(window, words);
+        save_screenshot(window, &format!("checkout-{words}"));
     };
     let survives = |words: &str| {
         asha.sees(words).unwrap();

@@ -5,7 +5,7 @@ mod month;
 mod rails;
 mod risk;
 
-use crate::phones::keep;
+use crate::phones::save_screenshot;
 use crate::until;
 use hundi_gateway::keys;
 use hundi_gateway::storage::db::Database;
@@ -41,7 +41,7 @@ const ENTER: &str = "\u{e007}";
 const FUND_MINOR: u64 = 100_000;
 
 /// A running gateway that serves the back office.
-pub(crate) struct Desk {
+pub(crate) struct BackOffice {
     // Declared first, so that the process ends before its directory is deleted.
     gateway: Process,
     dir: TempDir,
@@ -66,7 +66,7 @@ fn day_of_month(time: u64) -> u64 {
 
 /// Writes a journal that starts last month, with a deposit of ₹700 last month and one of ₹300 at
 /// `time`.
-fn write_books(dir: &Path, time: u64) {
+fn seed_journal(dir: &Path, time: u64) {
     let home = Home::open(dir).unwrap();
     let (network, loaded) = (home.network().unwrap(), keys::load(&home).unwrap());
     let mut bank = Bank::new(network.clone(), loaded.number, Profile::default()).unwrap();
@@ -97,7 +97,7 @@ fn write_books(dir: &Path, time: u64) {
 
 /// Creates a staff member with this login and role, sets their password, and returns their
 /// logged-in back-office window.
-pub(crate) fn clerk<'d>(
+pub(crate) fn log_in_staff<'d>(
     bank: &Client,
     driver: &'d Driver,
     (login, role): (&str, &str),
@@ -114,7 +114,7 @@ pub(crate) fn clerk<'d>(
     window
 }
 
-impl Desk {
+impl BackOffice {
     /// Creates a bank with a seeded journal and starts its gateway.
     pub(crate) fn open() -> Self {
         let (dir, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
@@ -126,7 +126,7 @@ impl Desk {
         let init = [&init[..], &["--peer-bank", &other]].concat();
         let _made: Value = run_json(&binaries.gateway, &home, &init).unwrap();
         let time = now() - 1;
-        write_books(&home, time);
+        seed_journal(&home, time);
         // Tick every second, so that the reviewer promptly sees a claim period end during the test.
         let settings = home.join("gateway.toml");
         let before = std::fs::read_to_string(&settings).unwrap();
@@ -153,12 +153,12 @@ impl Desk {
         role: &str,
         dark: bool,
     ) -> Window<'d> {
-        clerk(self.client(), driver, (login, role), SCREEN, dark)
+        log_in_staff(self.client(), driver, (login, role), SCREEN, dark)
     }
 
     /// Creates a funded account and a device with a ₹100 spending grant. Returns the device and the
     /// account ID.
-    pub(crate) fn person(&self, name: &str, seed: u8, claim_s: u32) -> (Person, String) {
+    pub(crate) fn enrol_customer(&self, name: &str, seed: u8, claim_s: u32) -> (Person, String) {
         let status: Value = self.client().get("/v1/status").unwrap();
         let text = |name: &str| status[name].as_str().unwrap();
         let (network, sealing) =
@@ -196,12 +196,12 @@ impl Desk {
 
     /// Submits two payments from Asha to Ravi (₹12.50 and ₹7) and a double spend by a cloned phone,
     /// whose claim period ends within seconds. Returns the cloned phone's author ID.
-    pub(crate) fn have_a_day(&self) -> String {
-        let (mut asha, _) = self.person("Asha", 11, 3_600);
-        let (ravi, _) = self.person("रवि की चाय <b>", 12, 3_600);
+    pub(crate) fn submit_sample_payments(&self) -> String {
+        let (mut asha, _) = self.enrol_customer("Asha", 11, 3_600);
+        let (ravi, _) = self.enrol_customer("रवि की चाय <b>", 12, 3_600);
         // The claim period must be long enough for the payments to reach the bank on a busy
         // machine.
-        let (mut copied, _) = self.person("Chandra", 13, 15);
+        let (mut copied, _) = self.enrol_customer("Chandra", 13, 15);
         let paid = [1_250, 700].map(|minor| asha.pay(&ravi, minor).item);
         self.submit(&paid);
         let before = copied.log.clone();
@@ -219,7 +219,7 @@ fn end_of_last_month(time: u64) -> String {
 }
 
 /// Waits for a link that contains `text`, and clicks it.
-pub(crate) fn follow(window: &Window<'_>, text: &str) {
+pub(crate) fn click_link(window: &Window<'_>, text: &str) {
     let script = format!(
         "const link = [...document.querySelectorAll('main a, nav a')].find((it) => it.innerText.includes({text:?}));
          link?.click(); return Boolean(link)"
@@ -229,10 +229,10 @@ pub(crate) fn follow(window: &Window<'_>, text: &str) {
 
 #[test]
 #[ignore = "quick: needs chromium"]
-fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
-    let (desk, driver) = (Desk::open(), Driver::start().unwrap());
+fn staff_find_payment_then_close_review_and_month() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let end = &desk.end_of_last_month;
-    let cheat = desk.have_a_day();
+    let cheat = desk.submit_sample_payments();
     let meera = desk.log_in(&driver, "meera", "reviewer", false);
 
     // A customer complains that her payment of ₹12.50 did not arrive.
@@ -248,7 +248,7 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     let payee = "रवि की चाय <b>";
     let is_found = || meera.text().map(|it| it.contains(payee) && !it.contains("₹7.00"));
     meera.until(is_found, "the payment of 12.50 alone").unwrap();
-    follow(&meera, payee);
+    click_link(&meera, payee);
     meera.sees("Payment of ₹12.50").unwrap();
     meera.sees("Your payment has arrived").unwrap();
 
@@ -260,8 +260,8 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
         }
         std::thread::sleep(Duration::from_millis(100));
     }
-    follow(&meera, "Reviews");
-    follow(&meera, "Chandra");
+    click_link(&meera, "Reviews");
+    click_link(&meera, "Chandra");
     meera.sees("Tell the payees").unwrap();
     meera.sees("Ready to close").unwrap();
     meera.write("#field-why", "The phone was copied").unwrap();
@@ -270,8 +270,8 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     let open: Value = desk.client().get(&format!("/v1/cases/{cheat}")).unwrap();
     assert_eq!(open["closed"], Value::Null);
     let ravi = desk.log_in(&driver, "ravi", "reviewer", true);
-    follow(&ravi, "Approvals");
-    follow(&ravi, "Close review");
+    click_link(&ravi, "Approvals");
+    click_link(&ravi, "Close review");
     ravi.sees("The phone was copied").unwrap();
     ravi.press("Approve").unwrap();
     ravi.sees("Approved by RAVI").unwrap();
@@ -281,8 +281,8 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
 
     // Close all of last month's days in one step. Their totals must include only last month's
     // deposit.
-    follow(&meera, "Books");
-    follow(&meera, "Days");
+    click_link(&meera, "Books");
+    click_link(&meera, "Days");
     meera.run(&format!("location.hash = '#/books/days?close={end}'")).unwrap();
     meera.write("#field-why", "Counted").unwrap();
     meera.press("Close these days").unwrap();
@@ -299,7 +299,7 @@ fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
 }
 
 /// Fills in a change request form with a reason, submits it and waits for "Done".
-fn do_it(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: &str) {
+fn submit_form(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: &str) {
     for (field, text) in fields {
         window.write(&format!("#field-{field}"), text).unwrap();
     }
@@ -310,11 +310,11 @@ fn do_it(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: &str) 
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
-    let (desk, driver) = (Desk::open(), Driver::start().unwrap());
-    let (mut asha, account) = desk.person("Asha", 11, 3_600);
+fn back_office_explains_refusal_and_runs_cli_tasks() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
+    let (mut asha, account) = desk.enrol_customer("Asha", 11, 3_600);
     let long = "श्रीमती सावित्रीबाई रामचंद्र कुलकर्णी की चाय और नाश्ते की दुकान, पुराना बाज़ार";
-    let (ravi, _) = desk.person(long, 12, 3_600);
+    let (ravi, _) = desk.enrol_customer(long, 12, 3_600);
     let (refused, carried) = (asha.pay(&ravi, 1_250), asha.pay(&ravi, 700));
     desk.submit(&[refused.item.clone(), ravi.receipt(&refused, RefusedRequest)]);
     let fund = ["account", "fund", &account, "100", "--reason", "A cheque, by the machine"];
@@ -322,22 +322,22 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
     let _paid: Value = run_json(&gateway, &desk.dir.path().join("bank"), &fund).unwrap();
     for (login, dark) in [("meera", false), ("anil", true)] {
         let window = desk.log_in(&driver, login, "admin", dark);
-        let shown = |name: &str| keep(&window, &format!("desk-{name}-{login}"));
+        let screenshot = |name: &str| save_screenshot(&window, &format!("desk-{name}-{login}"));
         let open =
             |place: &str| window.run(&format!("location.hash = '#/{place}'")).map(drop).unwrap();
         window.sees("Offline exposure is up to ₹").unwrap();
-        shown("today");
+        screenshot("today");
 
         // A customer reports that her phone says the payment request was cancelled.
         open(&format!("payments/{}", refused.id));
         window.sees("The request was cancelled, or paid before.").unwrap();
         window.sees("लेने वाले ने माँग वापस ले ली थी").unwrap();
         window.sees("To pay, scan a new code.").unwrap();
-        shown("refused");
+        screenshot("refused");
 
         open("deeds?by=-");
         window.sees("A cheque, by the machine").unwrap();
-        shown("machine");
+        screenshot("machine");
 
         // Issue a bearer grant to a key that the bank has not seen before.
         let status: Value = desk.client().get("/v1/status").unwrap();
@@ -349,16 +349,16 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         );
         open(&format!("customers/{account}/devices"));
         window.sees("New one-off grant").unwrap();
-        shown("devices");
-        follow(&window, "New one-off grant");
+        screenshot("devices");
+        click_link(&window, "New one-off grant");
         window.sees("anyone with its key can spend it").unwrap();
         window.press("Issue a grant of").unwrap();
         window.sees("This field is required.").unwrap();
-        shown("voucher");
+        screenshot("voucher");
         let keys = [voucher.author.to_string(), voucher.sealing.public().to_string()];
         let fields = [("author", &*keys[0]), ("sealing_key", &keys[1]), ("limit_minor", "50")];
-        do_it(&window, &fields, "A wedding", "Issue a grant of ₹50.00");
-        shown("voucher-done");
+        submit_form(&window, &fields, "A wedding", "Issue a grant of ₹50.00");
+        screenshot("voucher-done");
         let device: Value = desk.client().get(&format!("/v1/grants/{}", voucher.author)).unwrap();
         assert_eq!(device["grants"][1]["bearer"], true, "{device}");
 
@@ -369,19 +369,19 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         window.sees("Import device file").unwrap();
         window.write("#field-file", file.to_str().unwrap()).unwrap();
         window.sees("Payments and receipts").unwrap();
-        shown("files");
-        do_it(&window, &[], "Brought by Asha", "Import file");
+        screenshot("files");
+        submit_form(&window, &[], "Brought by Asha", "Import file");
         window.sees(if dark { "Duplicate" } else { "Accepted" }).unwrap();
-        shown("handed-in");
+        screenshot("handed-in");
 
         open("do/accounts-export");
-        do_it(&window, &[], "End of the day", "Export accounts");
+        submit_form(&window, &[], "End of the day", "Export accounts");
         window.sees("Download file").unwrap();
 
         open("books/audit");
         window.press("Run audit").unwrap();
         window.sees("Audit passed").unwrap();
-        shown("audit");
+        screenshot("audit");
     }
 
     // Link a shop's account to its owner's.
@@ -390,18 +390,18 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
     window.sees("Other customer").unwrap();
     window.write("#field-other", "सावित्री").unwrap();
     window.press("श्रीमती").unwrap();
-    do_it(&window, &[], "Owner and shop", "Link customers");
+    submit_form(&window, &[], "Owner and shop", "Link customers");
     window.run(&format!("location.hash = '#/customers/{account}'")).unwrap();
     window.sees("Linked to").unwrap();
-    keep(&window, "desk-linked");
+    save_screenshot(&window, "desk-linked");
 }
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
-    let (desk, driver) = (Desk::open(), Driver::start().unwrap());
+fn cli_change_requests_display_and_deposit_is_correctable() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let [(asha, account), (_, other)] =
-        [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| desk.person(name, seed, 3_600));
+        [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| desk.enrol_customer(name, seed, 3_600));
     let author = asha.author.to_string();
     let (account, other, author) = (&*account, &*other, &*author);
     let file = desk.dir.path().join("to-lakshmi");
@@ -451,25 +451,30 @@ fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
     let is_cash = |deed: &&Value| deed["path"].as_str().unwrap().ends_with("/fund");
     let cash = deeds.iter().find(is_cash).unwrap();
     open(cash);
-    follow(&meera, "Correct amount");
-    do_it(&meera, &[("corrected_minor", "0")], "Typed on the wrong machine", "Correct to ₹0.00");
+    click_link(&meera, "Correct amount");
+    submit_form(
+        &meera,
+        &[("corrected_minor", "0")],
+        "Typed on the wrong machine",
+        "Correct to ₹0.00",
+    );
     open(cash);
     meera.sees("Corrected from ₹7.00 to ₹0.00").unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
-    let (desk, driver) = (Desk::open(), Driver::start().unwrap());
+fn search_finds_customer_by_id_and_deposit_by_slip() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     // The change request that opens an account has the same ID as the account.
     desk.command(&["account", "open", "Binu", "--currency", "INR"]);
     let found: Value = desk.client().get("/v1/accounts?search=binu").unwrap();
     let account = found["accounts"][0]["account"].as_str().unwrap();
     desk.command(&["account", "fund", account, "7", "--slip", "2026/118"]);
     for (login, screen, dark) in [("meera", SCREEN, false), ("anil", (390, 844), true)] {
-        let clerk = clerk(desk.client(), &driver, (login, "reviewer"), screen, dark);
-        let shown = |name: &str| keep(&clerk, &format!("desk-find-{name}-{login}"));
-        let seek = |text: &str| clerk.write("input[type=search]", text).unwrap();
+        let clerk = log_in_staff(desk.client(), &driver, (login, "reviewer"), screen, dark);
+        let screenshot = |name: &str| save_screenshot(&clerk, &format!("desk-find-{name}-{login}"));
+        let search = |text: &str| clerk.write("input[type=search]", text).unwrap();
         let is_at = |place: &str| {
             let is_there = format!("return location.hash === '#/{place}'");
             clerk.until(|| Ok(clerk.run(&is_there)? == true), place).unwrap();
@@ -478,28 +483,28 @@ fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
         for text in [account.to_owned(), format!("{begin} {end}")] {
             clerk.run("location.hash = '#/today'").unwrap();
             is_at("today");
-            seek(&text);
+            search(&text);
             let offered =
                 "return [...document.querySelectorAll('.found button')].map((it) => it.innerText)";
             let both = || Ok(clerk.run(offered)?.as_array().is_some_and(|it| it.len() == 2));
             clerk.until(both, "the customer and the deed").unwrap();
             let first = clerk.run(offered).unwrap()[0].clone();
             assert!(first.as_str().unwrap().starts_with("Binu"), "{first}");
-            shown("account");
-            seek(ENTER);
+            screenshot("account");
+            search(ENTER);
             is_at(&format!("customers/{account}"));
         }
         // The search in the customer list also matches the account ID.
         clerk.run(&format!("location.hash = '#/customers?search={account}'")).unwrap();
-        follow(&clerk, "Binu");
+        click_link(&clerk, "Binu");
         is_at(&format!("customers/{account}"));
 
-        seek("543");
+        search("543");
         clerk.sees("at least four digits").unwrap();
-        shown("few");
-        seek("\u{e003}\u{e003}\u{e003}slip 2026/118");
+        screenshot("few");
+        search("\u{e003}\u{e003}\u{e003}slip 2026/118");
         clerk.sees("Slip 2026/118 · Binu").unwrap();
-        shown("slip");
+        screenshot("slip");
         clerk.press("Slip 2026/118").unwrap();
         clerk.sees("Correct amount").unwrap();
     }
@@ -507,7 +512,7 @@ fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
 
 /// Opens an account for Lakshmi, and creates logins for her and for Tara, who must be the only
 /// existing customer. Returns Tara's account, Lakshmi's account and the logins `[Lakshmi, Tara]`.
-pub(crate) fn family(bank: &Counter) -> (String, Value, [Value; 2]) {
+pub(crate) fn create_family(bank: &Counter) -> (String, Value, [Value; 2]) {
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let purse = accounts["accounts"][0]["account"].as_str().unwrap().to_owned();
     let account = json!({ "name": "Lakshmi Devi", "currency": "INR" });
@@ -523,19 +528,19 @@ pub(crate) fn family(bank: &Counter) -> (String, Value, [Value; 2]) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn the_desk_says_what_a_phone_can_pay_whose_owner_has_a_guardian() {
+fn back_office_shows_limit_capped_by_guardian() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();
-    let (purse, _, [guardian, tara]) = family(&bank);
+    let (purse, _, [guardian, tara]) = create_family(&bank);
 
     // The "More" menu offers both the merchant and the guardian action.
-    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
+    let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
     meera.run(&format!("location.hash = '#/customers/{purse}'")).unwrap();
     meera.sees("More").unwrap();
     meera.run("document.querySelector('details.more').open = true").unwrap();
     meera.sees("Verify merchant").unwrap();
-    follow(&meera, "Add guardian");
-    do_it(&meera, &[("phone", "98765 43210")], "Her mother", "Add guardian");
+    click_link(&meera, "Add guardian");
+    submit_form(&meera, &[("phone", "98765 43210")], "Her mother", "Add guardian");
 
     let lakshmi = driver.open((390, 844), true).unwrap();
     lakshmi.go(guardian["url"].as_str().unwrap()).unwrap();
@@ -550,26 +555,26 @@ fn the_desk_says_what_a_phone_can_pay_whose_owner_has_a_guardian() {
 
     // The phone's grants for its old ₹1,000 limit stay valid for a few more days.
     for (login, screen, dark) in [("anil", SCREEN, false), ("sita", (390, 844), true)] {
-        let clerk = clerk(bank.client(), &driver, (login, "admin"), screen, dark);
-        let shown = |name: &str| keep(&clerk, &format!("desk-ward-{name}-{login}"));
+        let clerk = log_in_staff(bank.client(), &driver, (login, "admin"), screen, dark);
+        let screenshot = |name: &str| save_screenshot(&clerk, &format!("desk-ward-{name}-{login}"));
         clerk.run(&format!("location.hash = '#/customers/{purse}/devices'")).unwrap();
         clerk.sees("Guardian: Lakshmi Devi · ").unwrap();
         clerk.sees("up to ₹1,000.00, until").unwrap();
-        shown("devices");
-        follow(&clerk, "Set limit");
+        screenshot("devices");
+        click_link(&clerk, "Set limit");
         clerk.write("#field-why", "Asked for it").unwrap();
         clerk.press("Set limit").unwrap();
         clerk.sees("Saved, but capped by the guardian").unwrap();
         clerk.sees("The device can still spend up to ₹1,000.00 until").unwrap();
-        shown("limit");
+        screenshot("limit");
         clerk.run("location.hash = '#/limits'").unwrap();
         clerk.sees("by the guardian").unwrap();
-        shown("limits");
+        screenshot("limits");
         clerk.run(&format!("location.hash = '#/customers/{purse}'")).unwrap();
         clerk.sees("More").unwrap();
         clerk.run("document.querySelector('details.more').open = true").unwrap();
         clerk.sees("Remove guardian").unwrap();
-        shown("more");
+        screenshot("more");
         lakshmi.run(&ward).unwrap();
         if !dark {
             lakshmi.press("Stop payments").unwrap();

@@ -101,12 +101,12 @@ fn old_devices_keep_paying_after_a_gateway_upgrade() {
     let mut bank = Bank::create(root.path(), Previous);
     let (asha, ravi) = (bank.enrol("Asha", Previous, Init), bank.enrol("Ravi", Previous, Join));
     expect_all(&pay_each_other(&asha, &ravi), "settled");
-    meet(&asha, &ravi, [false, false]);
+    link_devices(&asha, &ravi, [false, false]);
     let offline = pay_each_other(&asha, &ravi);
     expect_all(&offline, "received");
 
     bank.restart_as(Current);
-    meet(&asha, &ravi, [true, true]);
+    link_devices(&asha, &ravi, [true, true]);
     expect_all(&offline, "settled");
     expect_all(&pay_each_other(&asha, &ravi), "settled");
 
@@ -141,10 +141,10 @@ fn settles_on_every_route(gateway: Release, devices: [(Release, Enrolment); 2]) 
 /// gateway and relay for the other, and both payments must settle.
 fn settles_after_paying_offline(first: &Device, second: &Device, online: [bool; 2]) {
     println!("paid offline; then online: {online:?}");
-    meet(first, second, [false, false]);
+    link_devices(first, second, [false, false]);
     let payments = pay_each_other(first, second);
     expect_all(&payments, "received");
-    meet(first, second, online);
+    link_devices(first, second, online);
     expect_all(&payments, "settled");
 }
 
@@ -192,7 +192,7 @@ fn freeze_other_phones(bank: &Bank, count: u64) {
 }
 
 /// Connects two devices to each other, and those marked `online` to their gateway too.
-fn meet(first: &Device, second: &Device, online: [bool; 2]) {
+fn link_devices(first: &Device, second: &Device, online: [bool; 2]) {
     first.disconnect();
     second.disconnect();
     first.connect(online[0], &[second]);

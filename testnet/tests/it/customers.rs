@@ -1,14 +1,14 @@
 //! Browser tests of the customer portal, which customers can use without a wallet.
 
-use crate::clerks::{SCREEN, clerk, family, follow};
-use crate::phones::{ask, keep};
+use crate::clerks::{SCREEN, click_link, create_family, log_in_staff};
+use crate::phones::{request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
 #[test]
 #[ignore = "quick: needs chromium, page"]
-fn somebody_without_a_wallet_pays_the_code_that_a_shop_shows() {
+fn portal_customer_pays_shop_request_once() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -31,7 +31,7 @@ fn somebody_without_a_wallet_pays_the_code_that_a_shop_shows() {
     asha.press("Save and log in").unwrap();
     asha.sees("₹1,000").unwrap();
 
-    ask(&ravi, "70", "lunch", &bank.dir().join("code.png"));
+    request_payment(&ravi, "70", "lunch", &bank.dir().join("code.png"));
     ravi.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
     ravi.press("Copy it as a link").unwrap();
     ravi.sees("Copied").unwrap();
@@ -64,7 +64,7 @@ fn somebody_without_a_wallet_pays_the_code_that_a_shop_shows() {
 
 /// Returns whether the element matching `selector` is visible, and not covered by the sticky
 /// buttons at the bottom of the page.
-fn is_seen(window: &Window<'_>, selector: &str) -> bool {
+fn is_unobscured(window: &Window<'_>, selector: &str) -> bool {
     let script = format!(
         "const text = document.querySelector({selector:?});
          const {{ left, width, top, bottom }} = text.getBoundingClientRect();
@@ -76,10 +76,10 @@ fn is_seen(window: &Window<'_>, selector: &str) -> bool {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() {
+fn guardian_block_is_visible_in_back_office() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();
-    let (purse, account, [guardian, tara]) = family(&bank);
+    let (purse, account, [guardian, tara]) = create_family(&bank);
     let tara = tara["holder"].as_str().unwrap();
     let guarded = json!({ "phone": "+91 98765 43210" });
     let _tara: Value = bank.client().post(&format!("/v1/holders/{tara}/guard"), &guarded).unwrap();
@@ -97,13 +97,13 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
         lakshmi.run(&format!("location.hash = '#/ward/{tara}'")).unwrap();
         lakshmi.press(button).unwrap();
         lakshmi.sees("सहेज लिया।").unwrap();
-        keep(&lakshmi, &format!("guardian-saved-{dark}"));
-        assert!(is_seen(&lakshmi, "[role=status]"));
+        save_screenshot(&lakshmi, &format!("guardian-saved-{dark}"));
+        assert!(is_unobscured(&lakshmi, "[role=status]"));
         lakshmi.write("#day_max", "1.5").unwrap();
         lakshmi.press("सहेजें").unwrap();
         lakshmi.sees("पूरी संख्या लिखें").unwrap();
-        keep(&lakshmi, &format!("guardian-wrong-{dark}"));
-        assert!(is_seen(&lakshmi, "#day_max-more"));
+        save_screenshot(&lakshmi, &format!("guardian-wrong-{dark}"));
+        assert!(is_unobscured(&lakshmi, "#day_max-more"));
         if !dark {
             // Blocking payments works even though the amount field is still invalid and unsaved.
             lakshmi.press("भुगतान रोकें").unwrap();
@@ -118,19 +118,19 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
     });
     let _paid: Value = bank.client().post("/v1/operations", &paid).unwrap();
     for (login, screen, dark) in [("meera", SCREEN, false), ("anil", (390, 844), true)] {
-        let clerk = clerk(bank.client(), &driver, (login, "admin"), screen, dark);
-        let shown = |name: &str| keep(&clerk, &format!("desk-{name}-{login}"));
+        let clerk = log_in_staff(bank.client(), &driver, (login, "admin"), screen, dark);
+        let screenshot = |name: &str| save_screenshot(&clerk, &format!("desk-{name}-{login}"));
         clerk.run(&format!("location.hash = '#/customers/{purse}/devices'")).unwrap();
         clerk.sees("Lakshmi Devi · blocked").unwrap();
-        shown("guardian");
-        follow(&clerk, "Set limit");
+        screenshot("guardian");
+        click_link(&clerk, "Set limit");
         clerk.sees("This customer has a guardian: Lakshmi Devi · blocked").unwrap();
-        shown("guardian-form");
+        screenshot("guardian-form");
         clerk.write("#field-why", "She asked for it").unwrap();
         clerk.press("Set limit").unwrap();
         clerk.sees("Saved, but capped by the guardian").unwrap();
         clerk.sees("The guardian has blocked payments").unwrap();
-        shown("guardian-limit");
+        screenshot("guardian-limit");
 
         // Staff search by a payment reference typed in groups, and by a variant spelling of a name.
         clerk.write("input[type=search]", &"4f2a ".repeat(8)).unwrap();
@@ -138,16 +138,16 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
         clerk.sees("Payment of ₹12.50").unwrap();
         clerk.write("input[type=search]", "laxmi").unwrap();
         clerk.sees("+919876543210").unwrap();
-        shown("search");
+        screenshot("search");
         clerk.press("Lakshmi Devi").unwrap();
         clerk.sees("चाय और बिस्कुट").unwrap();
-        shown("notes");
+        screenshot("notes");
     }
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
+fn customer_freezes_phone_transfers_and_pays_contact() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _stolen = bank.welcome(&driver, "Asha", false).unwrap();
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
@@ -170,36 +170,36 @@ fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
     asha.write("#password", "correct horse battery").unwrap();
     asha.press("Save and log in").unwrap();
     asha.sees("Savings for the school").unwrap();
-    keep(&asha, "counter-home");
+    save_screenshot(&asha, "counter-home");
 
-    follow(&asha, "Your phones");
+    click_link(&asha, "Your phones");
     asha.sees("₹1,000 set aside for it").unwrap();
     asha.press("Stop it").unwrap();
     asha.sees("It can never pay again").unwrap();
-    keep(&asha, "counter-stop");
+    save_screenshot(&asha, "counter-stop");
     asha.press("Stop it").unwrap();
     asha.sees("Stopped: reported lost").unwrap();
-    keep(&asha, "counter-stopped");
+    save_screenshot(&asha, "counter-stopped");
 
-    follow(&asha, "Back");
-    follow(&asha, "Move");
+    click_link(&asha, "Back");
+    click_link(&asha, "Move");
     asha.write("#sum", "500").unwrap();
     asha.press("Move ₹500 to Savings for the school").unwrap();
     asha.sees("You can pay with it from there now").unwrap();
-    follow(&asha, "Done");
+    click_link(&asha, "Done");
 
-    follow(&asha, "Pay");
+    click_link(&asha, "Pay");
     asha.write("#who", "98765 43211").unwrap();
     asha.write("#sum", "70").unwrap();
     asha.press("Continue").unwrap();
     asha.press("Pay ₹70 to Ravi's Dairy").unwrap();
-    follow(&asha, "Keep them for next time");
+    click_link(&asha, "Keep them for next time");
     asha.press("Save").unwrap();
     asha.sees("People you pay again").unwrap();
     // A URL truncated inside a UTF-8 character must not select a payee.
     asha.run("location.hash = '#/pay/%E0%A4'").unwrap();
     asha.write("#who", "dairy").unwrap();
-    keep(&asha, "counter-names");
+    save_screenshot(&asha, "counter-names");
     asha.press("Ravi's Dairy").unwrap();
     asha.write("#sum", "5").unwrap();
     asha.press("Continue").unwrap();
@@ -217,7 +217,7 @@ fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
 
 /// Creates a funded account with a login for `phone`. Returns the account ID, the holder ID and the
 /// link for setting a password.
-fn customer(bank: &Counter, name: &str, phone: &str, minor: u64) -> [String; 3] {
+fn create_customer(bank: &Counter, name: &str, phone: &str, minor: u64) -> [String; 3] {
     let account = json!({ "name": name, "currency": "INR" });
     let opened: Value = bank.client().post("/v1/accounts", &account).unwrap();
     let account = opened["account"].as_str().unwrap();
@@ -229,7 +229,7 @@ fn customer(bank: &Counter, name: &str, phone: &str, minor: u64) -> [String; 3] 
 }
 
 /// Opens the bank's link, sets a password and waits until the customer is logged in.
-fn enter(window: &Window<'_>, link: &str) {
+fn log_in_by_link(window: &Window<'_>, link: &str) {
     window.go(link).unwrap();
     window.write("#password", "correct horse battery").unwrap();
     window.press("Save and log in").unwrap();
@@ -243,19 +243,21 @@ fn balance(bank: &Counter, account: &str) -> Value {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
+fn each_tab_pays_from_its_own_login() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let page = format!("http://{}/counter", bank.people().unwrap());
-    let [purse, _, anjali] = customer(&bank, "Anjali Devi", "+91 98765 43211", 430_000);
-    let [savings, _, lakshmi] = customer(&bank, "Lakshmi Devi", "+91 98765 43210", 900_000);
-    customer(&bank, "Ravi's Dairy", "+91 98765 43212", 100);
+    let [purse, _, anjali] = create_customer(&bank, "Anjali Devi", "+91 98765 43211", 430_000);
+    let [savings, _, lakshmi] = create_customer(&bank, "Lakshmi Devi", "+91 98765 43210", 900_000);
+    create_customer(&bank, "Ravi's Dairy", "+91 98765 43212", 100);
     let window = driver.open((390, 844), true).unwrap();
     window.go(&page).unwrap();
     let [mothers, childs] = window.tab().unwrap();
-    let ears = "for (const it of ['storage', 'pageshow', 'visibilitychange'])
+    let event_blocker = "for (const it of ['storage', 'pageshow', 'visibilitychange'])
         addEventListener(it, (event) => window.isDeaf && event.stopImmediatePropagation(), true)";
-    window.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": ears })).unwrap();
-    enter(&window, &anjali);
+    window
+        .command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": event_blocker }))
+        .unwrap();
+    log_in_by_link(&window, &anjali);
     window.run("location.hash = '#/pay'").unwrap();
     window.write("#who", "98765 43212").unwrap();
     window.write("#sum", "44").unwrap();
@@ -266,7 +268,7 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     // account that it displays.
     window.run("window.isDeaf = true").unwrap();
     window.switch(&mothers).unwrap();
-    enter(&window, &lakshmi);
+    log_in_by_link(&window, &lakshmi);
     window.switch(&childs).unwrap();
     window.press("Pay ₹44 to Ravi's Dairy").unwrap();
     window.sees("They have it now").unwrap();
@@ -275,7 +277,7 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     // After a reload, the tab reports the other login before it shows any account data.
     window.run("location.reload()").unwrap();
     window.sees("Lakshmi Devi has logged in").unwrap();
-    keep(&window, "counter-other");
+    save_screenshot(&window, "counter-other");
     assert!(!window.text().unwrap().contains('₹'));
     window.press("Log in as Anjali Devi").unwrap();
     window.write("#phone", "98765 43211").unwrap();
@@ -298,20 +300,20 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_guardian_and_a_child_read_what_holds() {
+fn guardian_and_ward_see_current_allowance() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // Midnight in India, 18:30 UTC, would reset the day's allowance during the test.
     let hour = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 3_600 % 24;
     let zone = if matches!(hour, 17 | 18) { "Australia/Darwin" } else { "Asia/Kolkata" };
     bank.set(&format!("time_zone = {zone:?}")).unwrap();
-    let [purse, child, anjali] = customer(&bank, "Anjali Devi", "+91 98765 43211", 430_000);
-    let [_, _, lakshmi] = customer(&bank, "Lakshmi Devi", "+91 98765 43210", 100);
-    customer(&bank, "Ravi's Dairy", "+91 98765 43212", 100);
+    let [purse, child, anjali] = create_customer(&bank, "Anjali Devi", "+91 98765 43211", 430_000);
+    let [_, _, lakshmi] = create_customer(&bank, "Lakshmi Devi", "+91 98765 43210", 100);
+    create_customer(&bank, "Ravi's Dairy", "+91 98765 43212", 100);
     let guarded = json!({ "phone": "+91 98765 43210" });
     let _guarded: Value =
         bank.client().post(&format!("/v1/holders/{child}/guard"), &guarded).unwrap();
     let guardian = driver.open((390, 844), false).unwrap();
-    enter(&guardian, &lakshmi);
+    log_in_by_link(&guardian, &lakshmi);
     let ward = format!("location.hash = '#/ward/{child}'");
     let shows = |sum: &str, stopped: bool| {
         let button = if stopped { "Allow payments again" } else { "Stop payments" };
@@ -347,7 +349,7 @@ fn a_guardian_and_a_child_read_what_holds() {
     write("900");
     guardian.press("Save").unwrap();
     guardian.sees("Saved").unwrap();
-    keep(&guardian, "guardian-stopped");
+    save_screenshot(&guardian, "guardian-stopped");
     // A stale tab must not overwrite what another tab has saved.
     let [first, _second] = guardian.tab().unwrap();
     guardian.go(&format!("http://{}/counter", bank.people().unwrap())).unwrap();
@@ -370,7 +372,7 @@ fn a_guardian_and_a_child_read_what_holds() {
     // Use a time zone whose date differs from the bank's for most of the day.
     ward.command("Emulation.setTimezoneOverride", &json!({ "timezoneId": "Pacific/Pago_Pago" }))
         .unwrap();
-    enter(&ward, &anjali);
+    log_in_by_link(&ward, &anjali);
     ward.sees("₹400").unwrap();
     ward.run("location.hash = '#/pay'").unwrap();
     ward.write("#who", "98765 43212").unwrap();
@@ -378,14 +380,14 @@ fn a_guardian_and_a_child_read_what_holds() {
     ward.press("Continue").unwrap();
     ward.press("Pay ₹400 to Ravi's Dairy").unwrap();
     ward.sees("They have it now").unwrap();
-    follow(&ward, "Done");
+    click_link(&ward, "Done");
     ward.sees("You can pay online\n\n₹0").unwrap();
     ward.sees("₹3,900").unwrap();
-    keep(&ward, "ward-home");
-    follow(&ward, "Your details");
+    save_screenshot(&ward, "ward-home");
+    click_link(&ward, "Your details");
     ward.sees("Left for today\n₹0").unwrap();
     assert!(!ward.text().unwrap().contains("1,00,000"));
-    keep(&ward, "ward-details");
+    save_screenshot(&ward, "ward-details");
     let name = json!({ "name": "Anjali Kumari" });
     let _named: Value = bank.client().post(&format!("/v1/accounts/{purse}/name"), &name).unwrap();
     ward.run("location.hash = '#/'").unwrap();
@@ -395,13 +397,13 @@ fn a_guardian_and_a_child_read_what_holds() {
     ward.run("location.hash = '#/moved'").unwrap();
     ward.sees("Ravi's Dairy").unwrap();
     let list = ward.text().unwrap();
-    keep(&ward, "ward-moved");
+    save_screenshot(&ward, "ward-moved");
     let at = "return [document.querySelector('section h2').textContent,
         document.querySelector('section a small').textContent.split(' · ')[0]].join(', ')";
     let at = ward.run(at).unwrap().as_str().unwrap().to_owned();
     ward.run("document.querySelector('section a').click()").unwrap();
     ward.sees("To\n").unwrap();
-    keep(&ward, "ward-payment");
+    save_screenshot(&ward, "ward-payment");
     assert!(ward.text().unwrap().contains(&at), "{at}, in {list}; {}", ward.text().unwrap());
     let today: Value = bank.client().get("/v1/days").unwrap();
     ward.run("location.hash = '#/statement'").unwrap();

@@ -16,23 +16,23 @@ use std::collections::{BTreeMap, VecDeque};
 #[derive(Clone)]
 struct Node {
     replica: Replica,
-    shelf: BTreeMap<Key, Vec<u8>>,
+    store: BTreeMap<Key, Vec<u8>>,
 }
 
 impl Node {
     fn new(network: &Network) -> Self {
-        Self { replica: Replica::new(network.clone()), shelf: BTreeMap::new() }
+        Self { replica: Replica::new(network.clone()), store: BTreeMap::new() }
     }
 
     /// Verifies, applies and stores an item, as a real node does. Returns whether the item was new.
-    fn take(&mut self, bytes: &[u8]) -> bool {
+    fn apply_item(&mut self, bytes: &[u8]) -> bool {
         let item = Item::decode(&self.replica.network(), bytes).unwrap();
         let item = self.replica.trust().verify(item).unwrap();
-        let applied = self.replica.apply(item, &self.shelf);
+        let applied = self.replica.apply(item, &self.store);
         for change in applied.changes {
             match change {
-                Change::Put { key, bytes } => drop(self.shelf.insert(key, bytes)),
-                Change::Delete { key } => drop(self.shelf.remove(&key)),
+                Change::Put { key, bytes } => drop(self.store.insert(key, bytes)),
+                Change::Delete { key } => drop(self.store.remove(&key)),
             }
         }
         applied.status.is_new()
@@ -40,7 +40,7 @@ impl Node {
 }
 
 /// One side of the simulated link.
-struct End {
+struct Endpoint {
     node: Node,
     session: Session,
     /// Session outputs that have not been processed yet.
@@ -51,12 +51,12 @@ struct End {
     decoder: Decoder,
     done: Option<bool>,
     new_items: usize,
-    told: Told,
+    stats: WriteStats,
 }
 
 /// Statistics on one endpoint's writes.
 #[derive(Default)]
-struct Told {
+struct WriteStats {
     /// Number of full-size writes. `short` counts the smaller ones, which may occur only when no
     /// output is pending.
     full: usize,
@@ -67,12 +67,12 @@ struct Told {
     frame_max: usize,
 }
 
-impl End {
+impl Endpoint {
     fn open(initiator: bool, node: Node, message_bytes_max: usize) -> Self {
         let config =
             Config { others_items_max: usize::MAX, message_bytes_max, ..Config::default() };
         let (session, outs) =
-            Session::open(initiator, &[7; 32], &node.replica, &node.shelf, config);
+            Session::open(initiator, &[7; 32], &node.replica, &node.store, config);
         Self {
             node,
             session,
@@ -81,13 +81,13 @@ impl End {
             decoder: Decoder::new(FRAME_BYTES_MAX),
             done: None,
             new_items: 0,
-            told: Told::default(),
+            stats: WriteStats::default(),
         }
     }
 
     /// Processes the session's outputs, encoding messages as frames until `window` bytes are
     /// queued.
-    fn say(&mut self, window: usize) {
+    fn process_outputs(&mut self, window: usize) {
         let had = !self.outs.is_empty();
         while self.queue.len() < window {
             let message = match self.outs.pop_front() {
@@ -95,10 +95,10 @@ impl End {
                 Some(Out::Send(message)) => message,
                 // Load the item only once the window has room for it.
                 Some(Out::SendItem(key)) => {
-                    [&[TAG_ITEM][..], &self.node.shelf.item(&key).unwrap()].concat()
+                    [&[TAG_ITEM][..], &self.node.store.item(&key).unwrap()].concat()
                 }
                 Some(Out::Received(item)) => {
-                    assert!(self.node.take(&item), "nothing goes twice");
+                    assert!(self.node.apply_item(&item), "nothing goes twice");
                     self.new_items += 1;
                     continue;
                 }
@@ -108,21 +108,21 @@ impl End {
                 }
             };
             let framed = frame::encode(&message, FRAME_BYTES_MAX).unwrap();
-            self.told.frame_max = self.told.frame_max.max(framed.len());
+            self.stats.frame_max = self.stats.frame_max.max(framed.len());
             self.queue.extend(framed);
-            self.told.queue_max = self.told.queue_max.max(self.queue.len());
+            self.stats.queue_max = self.stats.queue_max.max(self.queue.len());
         }
-        self.told.pauses += usize::from(had && self.outs.is_empty());
+        self.stats.pauses += usize::from(had && self.outs.is_empty());
     }
 
     /// Dequeues the next write: exactly `piece` bytes, or fewer if no more output is pending.
     fn write(&mut self, piece: usize) -> Vec<u8> {
         let bytes: Vec<u8> = self.queue.drain(..piece.min(self.queue.len())).collect();
         if bytes.len() == piece {
-            self.told.full += 1;
+            self.stats.full += 1;
         } else {
             assert!(self.outs.is_empty(), "a write that could have been longer");
-            self.told.short += 1;
+            self.stats.short += 1;
         }
         bytes
     }
@@ -130,11 +130,11 @@ impl End {
     fn read(&mut self, mut piece: &[u8]) {
         while !piece.is_empty() {
             let Some(message) = self.decoder.next(&mut piece).unwrap() else { continue };
-            let Node { replica, shelf } = &self.node;
+            let Node { replica, store: shelf } = &self.node;
             let outs = self.session.handle(&message, replica, shelf).unwrap();
             // An item is applied before the next message is handled.
             if let [Out::Received(item)] = outs.as_slice() {
-                assert!(self.node.take(item), "nothing goes twice");
+                assert!(self.node.apply_item(item), "nothing goes twice");
                 self.new_items += 1;
             } else {
                 self.outs.extend(outs);
@@ -145,14 +145,16 @@ impl End {
 
 /// Runs a sync session with writes of `piece` bytes and a send window of `window` bytes. Returns
 /// both endpoints once neither can make progress.
-fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) -> [End; 2] {
+fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) -> [Endpoint; 2] {
     let [first, second] = nodes;
-    let mut ends =
-        [End::open(true, first, message_bytes_max), End::open(false, second, message_bytes_max)];
+    let mut ends = [
+        Endpoint::open(true, first, message_bytes_max),
+        Endpoint::open(false, second, message_bytes_max),
+    ];
     loop {
         let mut moved = false;
         for side in [0, 1] {
-            ends.iter_mut().for_each(|end| end.say(window));
+            ends.iter_mut().for_each(|end| end.process_outputs(window));
             // A side whose send window is full does not read.
             if ends[side].queue.is_empty() || ends[1 - side].queue.len() >= window {
                 continue;
@@ -171,21 +173,21 @@ fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) 
 /// node lacks.
 fn nodes(authors: usize) -> ([Node; 2], [usize; 2]) {
     let world = World::new(3, 1_000, Shape { enrolled: true, entries: 2 }).unwrap();
-    let mut dice = ChaCha8Rng::seed_from_u64(3);
+    let mut rng = ChaCha8Rng::seed_from_u64(3);
     let mut pair = Pair::new(&world);
-    let difference = pair.differ(Mix::Mixed, Placement::Scattered, authors, &mut dice).unwrap();
+    let difference = pair.differ(Mix::Mixed, Placement::Scattered, authors, &mut rng).unwrap();
     let mut base = Node::new(world.signer.network());
     for item in world.signer.bank_items().unwrap() {
-        assert!(base.take(&item));
+        assert!(base.apply_item(&item));
     }
     for writer in &world.writers {
-        world.pieces_of(&writer.id).for_each(|(_, item)| assert!(base.take(item)));
+        world.pieces_of(&writer.id).for_each(|(_, item)| assert!(base.apply_item(item)));
     }
     let [first, second] = difference.only;
     let lacks = [second.len(), first.len()];
     let nodes = [first, second].map(|only| {
         let mut node = base.clone();
-        only.iter().for_each(|piece| assert!(node.take(&piece.bytes)));
+        only.iter().for_each(|piece| assert!(node.apply_item(&piece.bytes)));
         node
     });
     (nodes, lacks)
@@ -193,7 +195,7 @@ fn nodes(authors: usize) -> ([Node; 2], [usize; 2]) {
 
 #[test]
 #[ignore = "long: sessions by the hundred"]
-fn sessions_fit_links_of_every_grain() {
+fn sync_converges_at_every_write_size() {
     let (nodes, lacks) = nodes(1_000);
     assert_ne!(nodes[0].replica.digest(), nodes[1].replica.digest());
     for (piece, window) in [(20, 20), (20, 512), (200, 800), (64 * 1024, 64 * 1024)] {
@@ -205,7 +207,7 @@ fn sessions_fit_links_of_every_grain() {
                 assert_eq!(end.new_items, lacked, "{case}");
                 assert!(end.outs.is_empty() && end.queue.is_empty());
                 assert!(end.decoder.is_at_boundary(), "{case}");
-                let Told { full, short, pauses, queue_max, frame_max } = end.told;
+                let WriteStats { full, short, pauses, queue_max, frame_max } = end.stats;
                 assert!(queue_max <= window + frame_max, "{case}: {queue_max}");
                 assert!(
                     frame_max <= FRAME_PREFIX_BYTES + message_bytes_max.max(520),

@@ -1,7 +1,7 @@
 //! Browser tests of the wallet's use of its bank account: logging in to the customer portal with
 //! the device key, and paying online when an amount exceeds the offline limit.
 
-use crate::phones::{ask, edit_page_file, keep};
+use crate::phones::{edit_page_file, request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::harness::road::Road;
@@ -23,7 +23,7 @@ fn scan(payer: &Window<'_>, code: &Path) {
 }
 
 /// Returns the total of the accounts with this name, including money reserved for offline use.
-fn held(bank: &Counter, name: &str) -> u64 {
+fn total_balance(bank: &Counter, name: &str) -> u64 {
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let rows = accounts["accounts"].as_array().unwrap().iter().filter(|row| row["name"] == name);
     rows.map(|row| ["balance_minor", "reserved_minor"].map(|it| row[it].as_u64().unwrap()))
@@ -33,7 +33,12 @@ fn held(bank: &Counter, name: &str) -> u64 {
 
 /// Enrols a customer whose phone connects through the proxy `road`, so that a test can take it
 /// offline.
-fn welcome_by<'d>(bank: &Counter, driver: &'d Driver, name: &str, road: &Road) -> Window<'d> {
+fn enrol_through_proxy<'d>(
+    bank: &Counter,
+    driver: &'d Driver,
+    name: &str,
+    road: &Road,
+) -> Window<'d> {
     let phone = driver.open_by(PHONE, road).unwrap();
     bank.invite(&phone, name).unwrap();
     bank.join(&phone, |_| ()).unwrap();
@@ -42,18 +47,18 @@ fn welcome_by<'d>(bank: &Counter, driver: &'d Driver, name: &str, road: &Road) -
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_phone_opens_the_counter_by_its_own_key() {
+fn wallet_logs_in_to_portal_with_device_key() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let road = Road::new(bank.people().unwrap()).unwrap();
-    let asha = welcome_by(&bank, &driver, "Asha", &road);
+    let asha = enrol_through_proxy(&bank, &driver, "Asha", &road);
     open_account(&asha);
     asha.sees("₹4,000").unwrap();
-    keep(&asha, "account-open");
+    save_screenshot(&asha, "account-open");
     asha.press("Open it at your bank").unwrap();
     asha.sees("You can pay online").unwrap();
     asha.sees("₹4,000").unwrap();
-    keep(&asha, "counter-by-key");
+    save_screenshot(&asha, "counter-by-key");
     let told = "return [location.pathname, location.search, location.hash, sessionStorage.getItem('counter.login')]";
     assert_eq!(asha.run(told).unwrap(), json!(["/counter", "", "", null]));
     // Return to the wallet, which must be unchanged.
@@ -98,7 +103,7 @@ fn a_phone_opens_the_counter_by_its_own_key() {
     asha.until(comes, "the bank").unwrap();
     asha.press("Open it at your bank").unwrap();
     asha.sees("Your bank does not let this phone log in").unwrap();
-    keep(&asha, "account-refused");
+    save_screenshot(&asha, "account-refused");
     asha.press("Log in by phone number").unwrap();
     asha.sees("Password").unwrap();
     asha.run("document.querySelector('a.back').click()").unwrap();
@@ -107,25 +112,25 @@ fn a_phone_opens_the_counter_by_its_own_key() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn what_is_above_the_limit_is_paid_from_the_account() {
+fn amount_above_offline_limit_is_paid_online() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let road = Road::new(bank.people().unwrap()).unwrap();
     let shop = "Sri Venkateswara Kirana and General Store, Main Bazaar";
-    let ravi = welcome_by(&bank, &driver, shop, &road);
+    let ravi = enrol_through_proxy(&bank, &driver, shop, &road);
     let asha = bank.welcome(&driver, "Asha", true).unwrap();
     let code = bank.dir().join("code.png");
 
     // For an amount above the total balance, the wallet shows the available balance.
-    ask(&ravi, "5001", "rice", &code);
+    request_payment(&ravi, "5001", "rice", &code);
     scan(&asha, &code);
     asha.sees("You have ₹5,000. That is not enough").unwrap();
-    keep(&asha, "above-account-dark");
+    save_screenshot(&asha, "above-account-dark");
     asha.press("Not now").unwrap();
     ravi.press("Cancel").unwrap();
 
     // When offline, the wallet shows only the offline limit, not the account balance.
-    ask(&asha, "2000", "rice", &code);
+    request_payment(&asha, "2000", "rice", &code);
     ravi.sees("You have ₹5,000").unwrap();
     road.close();
     ravi.until(|| Ok(!ravi.text()?.contains("You have")), "the limit alone").unwrap();
@@ -135,16 +140,16 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     road.reopen();
     asha.press("Cancel").unwrap();
 
-    ask(&ravi, "2000", "rice", &code);
+    request_payment(&ravi, "2000", "rice", &code);
     scan(&asha, &code);
     asha.sees("Your bank pays it").unwrap();
-    keep(&asha, "above-limit-dark");
+    save_screenshot(&asha, "above-limit-dark");
     // The shop is offline during the payment, and learns of it after reconnecting.
     road.close();
     asha.press("Pay ₹2,000 from your account").unwrap();
     asha.sees("●●●").unwrap();
     asha.sees("They have it now").unwrap();
-    keep(&asha, "paid-online-dark");
+    save_screenshot(&asha, "paid-online-dark");
     road.reopen();
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
@@ -160,7 +165,7 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.press("All payments").unwrap();
     asha.sees("− ₹2,000").unwrap();
     assert_eq!(asha.run(rows).unwrap(), 1);
-    keep(&asha, "online-history-dark");
+    save_screenshot(&asha, "online-history-dark");
     asha.press("− ₹2,000").unwrap();
     asha.sees("They have it now").unwrap();
     asha.press("Done").unwrap();
@@ -168,13 +173,13 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.sees("You have paid this already").unwrap();
     asha.press("Look at the payment").unwrap();
     asha.sees("They have it now").unwrap();
-    assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
+    assert_eq!([total_balance(&bank, shop), total_balance(&bank, "Asha")], [700_000, 300_000]);
 
     // A sale that the shop cancels offline can still be paid at the bank. The shop is then
     // notified, and refunds it.
     asha.press("Done").unwrap();
     road.close();
-    ask(&ravi, "1500", "rice", &code);
+    request_payment(&ravi, "1500", "rice", &code);
     ravi.press("Cancel").unwrap();
     scan(&asha, &code);
     asha.press("Pay ₹1,500 from your account").unwrap();
@@ -184,11 +189,11 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     for button in ["Give it back", "Give ₹1,500 back", "Done"] {
         ravi.press(button).unwrap();
     }
-    assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
+    assert_eq!([total_balance(&bank, shop), total_balance(&bank, "Asha")], [700_000, 300_000]);
 }
 
 /// Presses "Ask again" until the payment is confirmed, by a retry or by an update from the bank.
-fn ask_again(payer: &Window<'_>) {
+fn retry_until_paid(payer: &Window<'_>) {
     const ASK: &str = "[...document.querySelectorAll('button')].find((it) => it.textContent === 'Ask again')?.click()";
     let is_paid = || {
         payer.run(ASK)?;
@@ -199,7 +204,7 @@ fn ask_again(payer: &Window<'_>) {
 
 /// Starts a bank whose wallet runs `script` in its web worker. Also returns the directory of the
 /// modified wallet.
-fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
+fn bank_with_worker_script(script: &str) -> (Counter, TempDir) {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
@@ -213,8 +218,8 @@ fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
 /// payment of ₹50 has no faults.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn who_has_50_pays_any_sum_up_to_it_once() {
-    let (bank, _page) = bank_whose_phones(
+fn payment_combining_reserve_and_balance_pays_once() {
+    let (bank, _page) = bank_with_worker_script(
         "const [reach, cuts] = [fetch, new Set()];
         const cut = (step) => { if (!cuts.has(step) && cuts.add(step)) throw new TypeError('lost'); };
         globalThis.fetch = async (path, request) => {
@@ -238,11 +243,11 @@ fn who_has_50_pays_any_sum_up_to_it_once() {
         bank.confirm(&payer, |_| ()).unwrap();
         payer.sees("₹40 until").unwrap();
         payer.sees("You have ₹50").unwrap();
-        keep(&payer, "you-have");
-        ask(&ravi, &sum.to_string(), "rice", &code);
+        save_screenshot(&payer, "you-have");
+        request_payment(&ravi, &sum.to_string(), "rice", &code);
         scan(&payer, &code);
         payer.press(&format!("Pay ₹{sum}")).unwrap();
-        ask_again(&payer);
+        retry_until_paid(&payer);
         ravi.sees(&format!("from {name}")).unwrap();
         ravi.press("Next customer").unwrap();
         payer.press("Done").unwrap();
@@ -250,16 +255,16 @@ fn who_has_50_pays_any_sum_up_to_it_once() {
         payer.press("All payments").unwrap();
         payer.sees(&format!("− ₹{sum}")).unwrap();
         assert_eq!(payer.run("return document.querySelectorAll('.list li').length").unwrap(), 1);
-        assert_eq!(held(&bank, name), left * 100);
+        assert_eq!(total_balance(&bank, name), left * 100);
     }
-    assert_eq!(held(&bank, "Ravi's Tea"), 510_900);
+    assert_eq!(total_balance(&bank, "Ravi's Tea"), 510_900);
 }
 
 /// Drops the bank's first response to each of two payments: one for a shop's sale, and one for its
 /// printed QR code.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_lost_answer_makes_nobody_pay_twice() {
+fn retry_after_lost_response_pays_once() {
     let loses = "
         const [reach, lost] = [fetch, new Set()];
         globalThis.fetch = async (path, request) => {
@@ -269,13 +274,13 @@ fn a_lost_answer_makes_nobody_pay_twice() {
             lost.add(key);
             throw new TypeError('lost');
         };";
-    let (bank, _page) = bank_whose_phones(loses);
+    let (bank, _page) = bank_with_worker_script(loses);
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code = bank.dir().join("code.png");
 
-    ask(&ravi, "1200", "rice", &code);
+    request_payment(&ravi, "1200", "rice", &code);
     scan(&asha, &code);
     asha.press("Pay ₹1,200 from your account").unwrap();
     // The payment may be confirmed without a retry, because the bank's payment list soon includes
@@ -285,7 +290,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     asha.until(is_over, "a lost answer").unwrap();
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
-    ask_again(&asha);
+    retry_until_paid(&asha);
     asha.press("Done").unwrap();
 
     ravi.press("Get paid").unwrap();
@@ -296,24 +301,27 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     asha.write("input[inputmode]", "1100").unwrap();
     asha.press("Pay ₹1,100 from your account").unwrap();
     asha.sees("Not confirmed yet").unwrap();
-    keep(&asha, "no-answer");
+    save_screenshot(&asha, "no-answer");
     // Reload the page and scan the same QR code again.
     asha.run("location.reload()").unwrap();
     asha.sees("not confirmed yet").unwrap();
-    keep(&asha, "no-answer-home");
+    save_screenshot(&asha, "no-answer-home");
     scan(&asha, &code);
     asha.sees("You have already sent ₹1,100 to Ravi's Tea").unwrap();
-    ask_again(&asha);
+    retry_until_paid(&asha);
     asha.press("Done").unwrap();
     asha.sees("₹1,000 until").unwrap();
     assert!(!asha.text().unwrap().contains("has not answered"), "it is still open");
-    assert_eq!([held(&bank, "Ravi's Tea"), held(&bank, "Asha")], [730_000, 270_000]);
+    assert_eq!(
+        [total_balance(&bank, "Ravi's Tea"), total_balance(&bank, "Asha")],
+        [730_000, 270_000]
+    );
 }
 
 /// When the bank refuses a payment, the wallet shows the bank's reason and no money moves.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn who_may_not_pay_so_much_is_told_why() {
+fn payment_above_guardian_limit_is_refused_with_reason() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
@@ -346,15 +354,15 @@ fn who_may_not_pay_so_much_is_told_why() {
     ravi.run("document.querySelector('a.back').click()").unwrap();
 
     let code = bank.dir().join("code.png");
-    ask(&ravi, "1200", "rice", &code);
+    request_payment(&ravi, "1200", "rice", &code);
     asha.press("हिन्दी").unwrap();
     asha.press("किसी को पैसे दें").unwrap();
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
     asha.sees("आपके खाते से दे देगा").unwrap();
-    keep(&asha, "above-limit-hindi");
+    save_screenshot(&asha, "above-limit-hindi");
     asha.press("अपने खाते से ₹1,200 दें").unwrap();
     asha.sees("कोई भुगतान नहीं हुआ").unwrap();
     asha.sees("एक बार में इतना देने की अनुमति नहीं").unwrap();
-    keep(&asha, "guardian-hindi");
-    assert_eq!(held(&bank, "Asha"), 500_000);
+    save_screenshot(&asha, "guardian-hindi");
+    assert_eq!(total_balance(&bank, "Asha"), 500_000);
 }

@@ -15,7 +15,7 @@ use std::os::unix::fs::{DirBuilderExt, symlink};
 const TOWN: Place = Place::At("town");
 
 /// Returns the stores that the health check reports as not writable.
-fn missing(world: &World) -> Value {
+fn unwritable_stores(world: &World) -> Value {
     world.gateway.client().get::<Value>("/health/detailed").unwrap()["missing"].clone()
 }
 
@@ -28,7 +28,7 @@ fn pay(world: &World) {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
+fn gateway_reports_full_disk_serves_reads_and_recovers() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 512 << 20).unwrap();
     // Put only the bank's directory on the test disk.
@@ -46,10 +46,10 @@ fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
     });
     pay(&world);
     until("the shop has its money", || balance(&world) == 2_000);
-    assert_eq!(missing(&world), json!([]));
+    assert_eq!(unwritable_stores(&world), json!([]));
 
     disk.fill(512 << 10).unwrap();
-    let named = missing(&world);
+    let named = unwritable_stores(&world);
     let named = named.as_array().unwrap();
     assert!(["journal", "node"].iter().all(|it| named.contains(&json!(it))), "{named:?}");
     pay(&world);
@@ -62,13 +62,13 @@ fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
     assert_eq!(world.gateway.process().ended().unwrap(), None);
 
     disk.make_room().unwrap();
-    until("every store takes writes", || missing(&world) == json!([]));
+    until("every store takes writes", || unwritable_stores(&world) == json!([]));
     until("what was paid meanwhile is settled", || balance(&world) == 3_000);
 }
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn full_mirror_disk_refuses_writes_until_it_has_room_and_loses_nothing() {
+fn full_mirror_disk_blocks_writes_without_data_loss() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 256 << 20).unwrap();
     let (program, bank) = (Binaries::find().unwrap().gateway, dir.path().join("bank"));

@@ -15,7 +15,7 @@ use std::time::Instant;
 /// Prefixes of commands that need more than one bank and two devices, such as other banks, a
 /// review, a database, an HSM, a web page or a radio. These run with `--help`, which only checks
 /// that their arguments parse.
-const ELSEWHERE: [&str; 21] = [
+const PARSE_ONLY_COMMANDS: [&str; 21] = [
     "hundi-gateway account close",
     "hundi-gateway root",
     "hundi-gateway key",
@@ -41,7 +41,7 @@ const ELSEWHERE: [&str; 21] = [
 
 /// Prefixes of the commands that run on the shop's device. The other `hundi` commands run on the
 /// customer's.
-const SHOP: [&str; 3] = ["hundi request", "hundi refund", "hundi close"];
+const SHOP_COMMANDS: [&str; 3] = ["hundi request", "hundi refund", "hundi close"];
 
 /// Returns the `hundi` and `hundi-gateway` command lines in a guide's shell blocks.
 fn commands(guide: &str) -> Vec<String> {
@@ -52,14 +52,14 @@ fn commands(guide: &str) -> Vec<String> {
     lines.filter(|line| line.starts_with("hundi ") || line.starts_with("hundi-gateway ")).collect()
 }
 
-struct Village {
+struct GuideRunner {
     dir: PathBuf,
     binaries: Binaries,
     /// Maps the guides' placeholders, such as `ACCOUNT`, to their values in this run.
     known: BTreeMap<&'static str, String>,
 }
 
-impl Village {
+impl GuideRunner {
     fn run(&self, line: &str, device: &str) -> Output {
         let programs = self.binaries.hundi.parent().unwrap().to_owned();
         let path = std::env::join_paths([programs, "/usr/bin".into(), "/bin".into()]).unwrap();
@@ -71,18 +71,19 @@ impl Village {
 
     /// Runs one command line with its placeholders filled in, and records new placeholder values
     /// from its output.
-    fn follow(&mut self, line: &str) {
+    fn run_guide_line(&mut self, line: &str) {
         let mut typed = line.to_owned();
         for (name, is) in &self.known {
             typed = typed.replace(name, is);
         }
-        let of_shop = SHOP.iter().any(|begin| line.starts_with(begin));
-        let is_here = !ELSEWHERE.iter().any(|begin| line.starts_with(begin));
+        let of_shop = SHOP_COMMANDS.iter().any(|begin| line.starts_with(begin));
+        let is_here = !PARSE_ONLY_COMMANDS.iter().any(|begin| line.starts_with(begin));
         let asked = typed.split(" #").next().unwrap().trim_end().to_owned() + " --help";
-        let said =
+        let output =
             self.run(if is_here { &typed } else { &asked }, if of_shop { "ravi" } else { "asha" });
-        let [out, err] = [said.stdout, said.stderr].map(|text| String::from_utf8(text).unwrap());
-        assert!(said.status.success(), "{typed}: {out}{err}");
+        let [out, err] =
+            [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap());
+        assert!(output.status.success(), "{typed}: {out}{err}");
         let last = out.trim().lines().next_back().unwrap_or_default().to_owned();
         match line {
             _ if line.starts_with("hundi-gateway account open") => {
@@ -112,7 +113,7 @@ impl Village {
 
 #[test]
 #[ignore = "quick: needs fonts"]
-fn the_guides_commands_do_what_they_say() {
+fn documented_commands_succeed() {
     let binaries = Binaries::find().unwrap();
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path().to_owned();
@@ -144,27 +145,27 @@ fn the_guides_commands_do_what_they_say() {
         ("AUTHOR", text(&ids[0]["author"])),
         ("KEY", text(&ids[0]["sealing_key"])),
     ]);
-    let mut village = Village { dir: dir.clone(), binaries: binaries.clone(), known };
+    let mut runner = GuideRunner { dir: dir.clone(), binaries: binaries.clone(), known };
     let pages = [
         "operating/start.md",
         "reference/commands.md",
         "operating/running.md",
         "operating/monitoring.md",
     ];
-    let mut counter = pages.map(commands).concat();
-    assert!(counter.len() > 40);
+    let mut lines = pages.map(commands).concat();
+    assert!(lines.len() > 40);
     // Insert the user guide's commands after the customers get a limit, and before the bank freezes
     // one of them.
-    let single = counter.iter().position(|it| it.contains("grant issue")).unwrap();
-    counter.splice(single..single, commands("guides/laptops.md"));
+    let single = lines.iter().position(|it| it.contains("grant issue")).unwrap();
+    lines.splice(single..single, commands("guides/laptops.md"));
     let holds =
         |phone: &Process| phone.client().get::<Balance>("/v1/balance").unwrap().granted_minor > 0;
-    for (at, line) in counter.iter().enumerate() {
+    for (at, line) in lines.iter().enumerate() {
         if at == single {
             // Wait for the spending grants to reach the devices over the mesh.
             until("both phones hold a limit", || phones.iter().all(holds));
         }
-        village.follow(line);
+        runner.run_guide_line(line);
     }
     drop((gateway, phones));
 }

@@ -100,7 +100,7 @@ fn listener(container: &Value, variables: &Variables, port: &Value) -> &'static 
 
 #[test]
 #[ignore = "packages: needs kubernetes"]
-fn the_manifest_matches_the_kubernetes_schemas() {
+fn manifest_matches_kubernetes_schemas() {
     let validate = |version: &str, manifest: &str| {
         let output = python(&["-m", "kubernetes_validate", "--strict", "-k", version], manifest);
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -301,7 +301,7 @@ fn terminate(pod: &Pod<'_>, mut gateway: Container) {
 
 #[test]
 #[ignore = "packages: needs kubernetes, postgres"]
-fn the_pods_migrate_become_ready_and_survive_replacement() {
+fn pods_migrate_start_and_survive_rolling_restart() {
     let (server, dir) = (Server::start(None).unwrap(), tempfile::tempdir().unwrap());
     let (bank, page) = (dir.path().join("bank"), dir.path().join("page"));
     let program = Binaries::find().unwrap().gateway;

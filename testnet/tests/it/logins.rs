@@ -1,15 +1,20 @@
 //! Browser test of passkeys with a virtual authenticator, in the customer portal and the back
 //! office. Also covers API keys.
 
-use crate::clerks::follow;
-use crate::phones::keep;
+use crate::clerks::click_link;
+use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::town::world::own_address;
 use serde_json::{Value, json};
 
 /// Sets a password through `link`, calls `keys` to open the passkey page, and registers a passkey.
-fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Window<'_>)) {
+fn register_passkey(
+    window: &Window<'_>,
+    link: &Value,
+    choose: &str,
+    keys: impl FnOnce(&Window<'_>),
+) {
     window.own_passkeys().unwrap();
     window.go(link["url"].as_str().unwrap()).unwrap();
     window.write("input[type=password]", "correct horse battery").unwrap();
@@ -32,13 +37,13 @@ fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Windo
 }
 
 /// Creates an API key in the portal, checks that it authenticates, and revokes it.
-fn make_and_end_a_key(asha: &Window<'_>) {
+fn create_and_revoke_api_key(asha: &Window<'_>) {
     asha.run("location.hash = '#/me'; window.confirm = () => true").unwrap();
-    follow(asha, "API keys");
+    click_link(asha, "API keys");
     asha.write("#name", "Till <1>").unwrap();
     asha.press("Create key").unwrap();
     asha.sees("it is shown only once").unwrap();
-    keep(asha, "key-secret");
+    save_screenshot(asha, "key-secret");
     let secret = asha.run("return document.querySelector('.secret').textContent").unwrap();
     let asks = format!(
         "return fetch('/v1/events', {{ headers: {{ authorization: 'Bearer ' + {secret} }} }}).then((it) => it.status)"
@@ -46,14 +51,14 @@ fn make_and_end_a_key(asha: &Window<'_>) {
     assert_eq!(asha.run(&asks).unwrap(), 200);
     asha.press("Done").unwrap();
     asha.sees("Works until").unwrap();
-    keep(asha, "keys");
+    save_screenshot(asha, "keys");
     asha.press("Revoke").unwrap();
     asha.until(|| Ok(asha.run(&asks)? == 401), "a key that has ended").unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_customer_and_a_clerk_log_in_by_a_finger() {
+fn customer_and_staff_log_in_with_passkeys() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // WebAuthn needs a host name, not an IP address.
     let api = own_address();
@@ -67,26 +72,26 @@ fn a_customer_and_a_clerk_log_in_by_a_finger() {
     let holder = json!({ "account": account["account"], "phone": "+91 98765 43210", "tier": 1 });
     let link: Value = bank.client().post("/v1/holders", &holder).unwrap();
     let asha = driver.open(PHONE, false).unwrap();
-    add(&asha, &link, "Save and log in", |asha| {
-        follow(asha, "Your details");
-        follow(asha, "Passkeys");
+    register_passkey(&asha, &link, "Save and log in", |asha| {
+        click_link(asha, "Your details");
+        click_link(asha, "Passkeys");
     });
-    follow(&asha, "Back");
+    click_link(&asha, "Back");
     asha.press("Log out").unwrap();
     asha.press("Log in with a passkey").unwrap();
     asha.sees("You can pay online").unwrap();
     asha.sees("Asha").unwrap();
-    follow(&asha, "Your details");
-    follow(&asha, "Passkeys");
+    click_link(&asha, "Your details");
+    click_link(&asha, "Passkeys");
     asha.sees("Last used on").unwrap();
     asha.press("Remove").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("My phone")), "no passkey").unwrap();
-    make_and_end_a_key(&asha);
+    create_and_revoke_api_key(&asha);
 
     let member = json!({ "login": "meera", "name": "Meera Iyer", "role": "support" });
     let link: Value = bank.client().post("/v1/staff", &member).unwrap();
     let meera = driver.open((1280, 800), true).unwrap();
-    add(&meera, &link, "Save and log in", |meera| {
+    register_passkey(&meera, &link, "Save and log in", |meera| {
         meera.sees("Meera Iyer").unwrap();
         meera.run("location.hash = '#/me'").unwrap();
     });

@@ -37,8 +37,9 @@ mod till;
 mod unusual;
 
 /// Polls a condition until it is true. Panics on timeout, naming `what`.
-fn until(what: &str, mut look: impl FnMut() -> bool) {
-    let (took, _) = hundi_testnet::town::expect::wait_until(|| Ok(look()), |seen| *seen).unwrap();
+fn until(what: &str, mut condition: impl FnMut() -> bool) {
+    let (took, _) =
+        hundi_testnet::town::expect::wait_until(|| Ok(condition()), |seen| *seen).unwrap();
     assert!(took.is_some(), "never: {what}");
 }
 

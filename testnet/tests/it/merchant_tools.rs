@@ -1,7 +1,7 @@
 //! Tests the merchant tooling against a sandbox: the guide's commands, the API explorer at `/docs`
 //! and the example shops.
 
-use crate::phones::keep;
+use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::town::paths::{self, Binaries};
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -107,7 +107,7 @@ fn agent() -> ureq::Agent {
 
 #[test]
 #[ignore = "quick: needs shell-tools"]
-fn the_merchant_guide_reaches_a_refund_with_verified_webhooks() {
+fn merchant_guide_completes_refund_with_verified_webhooks() {
     let guide = std::fs::read_to_string(format!("{ROOT}/docs/guides/merchants.md")).unwrap();
     let mut blocks = guide.split("```sh\n").skip(1).map(|it| it.split("```").next().unwrap());
     assert_eq!(blocks.next(), Some("hundi-gateway sandbox\n"));
@@ -133,7 +133,7 @@ fn the_merchant_guide_reaches_a_refund_with_verified_webhooks() {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn the_explorer_creates_an_order_and_loads_nothing_from_elsewhere() {
+fn api_explorer_creates_order_without_external_resources() {
     let (sandbox, driver) = (Sandbox::start(), Driver::start().unwrap());
     let window = driver.open((1_100, 900), false).unwrap();
     let source = "window.blocked = []; addEventListener('securitypolicyviolation', (it) => blocked.push(it.blockedURI))";
@@ -142,7 +142,7 @@ fn the_explorer_creates_an_order_and_loads_nothing_from_elsewhere() {
     window.press("Create an order").unwrap();
     window.press("Execute").unwrap();
     window.sees(&format!("{}/checkout/", sandbox.field("url"))).unwrap();
-    keep(&window, "explorer");
+    save_screenshot(&window, "explorer");
     assert_eq!(
         window.run("return document.querySelector('[data-tag]').dataset.tag").unwrap(),
         "Orders"
@@ -210,12 +210,12 @@ fn buy_and_refund_in_the_example_shop(language: &str) {
 
 #[test]
 #[ignore = "clients: needs python-client, script-linters"]
-fn the_python_shop_ships_once_and_refunds() {
+fn python_shop_ships_once_and_refunds() {
     buy_and_refund_in_the_example_shop("python");
 }
 
 #[test]
 #[ignore = "clients: needs typescript-client, script-linters"]
-fn the_typescript_shop_ships_once_and_refunds() {
+fn typescript_shop_ships_once_and_refunds() {
     buy_and_refund_in_the_example_shop("typescript");
 }

@@ -44,12 +44,12 @@ fn a_short_run_pays_everybody_what_they_are_owed() {
 
 #[test]
 #[ignore = "long: hundreds of steps, with restarts"]
-fn a_long_run_pays_everybody_what_they_are_owed() {
+fn long_random_run_matches_model() {
     Plan { seed: 2, steps: 300, on_postgres: false, needs_every_outcome: true }.run();
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn two_gateways_pay_everybody_what_they_are_owed() {
+fn two_gateways_on_postgres_match_model() {
     Plan { seed: 3, steps: 150, on_postgres: true, needs_every_outcome: false }.run();
 }

@@ -45,7 +45,7 @@ fn next_version(package: &Path) -> PathBuf {
 
 /// Runs `systemd-analyze verify` on a unit installed under `root`, with `ExecStart` pointing there.
 /// Returns the messages that concern hundi.
-fn systemd_says(root: &Path, unit: &str, args: &[&str]) -> String {
+fn verify_unit(root: &Path, unit: &str, args: &[&str]) -> String {
     let installed = root.join("usr/lib/systemd").join(unit);
     let text = fs::read_to_string(&installed).unwrap();
     let start = "ExecStart=/usr/bin/";
@@ -62,7 +62,7 @@ fn systemd_says(root: &Path, unit: &str, args: &[&str]) -> String {
 
 #[test]
 #[ignore = "packages: needs dpkg, page"]
-fn packages_install_upgrade_and_purge_and_books_stay() {
+fn package_upgrade_and_purge_keep_data() {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/package.sh");
     let programs = Binaries::find().unwrap().hundi;
     let programs: PathBuf = programs.parent().unwrap().into();
@@ -90,9 +90,9 @@ fn packages_install_upgrade_and_purge_and_books_stay() {
         let manual = root.join(format!("usr/share/man/man1/{program}.1.gz"));
         assert!(manual.is_file(), "{}", manual.display());
     }
-    assert_eq!(systemd_says(&root, "system/hundi-gateway.service", &[]), "");
-    assert_eq!(systemd_says(&root, "system/hundi-box.service", &[]), "");
-    assert_eq!(systemd_says(&root, "user/hundi.service", &["--user"]), "");
+    assert_eq!(verify_unit(&root, "system/hundi-gateway.service", &[]), "");
+    assert_eq!(verify_unit(&root, "system/hundi-box.service", &[]), "");
+    assert_eq!(verify_unit(&root, "user/hundi.service", &["--user"]), "");
     let users = fs::read_to_string(root.join("etc/passwd")).unwrap();
     assert!(users.contains("hundi-gateway") && users.contains("hundi-box"));
     assert!(root.join("usr/share/hundi-gateway/page/hundi.wasm").is_file());

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 /// Screen size of a small phone, in pixels.
 const PHONE: (u32, u32) = (360, 640);
 
-struct Village {
+struct Fixture {
     dir: TempDir,
     // Declared first, so that the devices stop before the bank.
     devices: Vec<Process>,
@@ -22,9 +22,9 @@ struct Village {
     binaries: Binaries,
 }
 
-impl Village {
+impl Fixture {
     /// Starts a bank and two devices, each with an offline limit of ₹1,000.
-    fn found() -> Self {
+    fn start() -> Self {
         let (dir, binaries) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap());
         let at = |name: &str| dir.path().join(name);
         let init = ["init", "--network", "village", "--bank", "1", "--name", "Saraswati"];
@@ -69,7 +69,7 @@ impl Village {
 }
 
 /// Saves a screenshot for manual review if the environment variable `PICTURES` names a directory.
-fn keep(window: &Window<'_>, name: &str) {
+fn save_screenshot(window: &Window<'_>, name: &str) {
     if let Some(dir) = std::env::var_os("PICTURES") {
         window.picture(None, &Path::new(&dir).join(format!("{name}.png"))).unwrap();
     }
@@ -77,33 +77,33 @@ fn keep(window: &Window<'_>, name: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn two_people_pay_each_other_by_code() {
-    let village = Village::found();
+fn qr_code_payment_settles_on_both_wallets() {
+    let fixture = Fixture::start();
     let driver = Driver::start().unwrap();
-    let [asha, ravi] = [0, 1].map(|device| village.open(&driver, device, device == 1));
+    let [asha, ravi] = [0, 1].map(|device| fixture.open(&driver, device, device == 1));
 
     ravi.sees("₹1,000").unwrap();
-    keep(&ravi, "home-dark");
+    save_screenshot(&ravi, "home-dark");
     ["1", "2", ".", "5"].iter().for_each(|key| ravi.press(key).unwrap());
     ravi.write("input.plain", "chai").unwrap();
-    keep(&ravi, "typed-dark");
+    save_screenshot(&ravi, "typed-dark");
     ravi.press("Get paid").unwrap();
     ravi.sees("₹12.50").unwrap();
-    keep(&ravi, "code-dark");
+    save_screenshot(&ravi, "code-dark");
 
     // Use a screenshot of the QR code in place of a camera.
-    let code = village.dir.path().join("code.png");
+    let code = fixture.dir.path().join("code.png");
     ravi.picture(Some(".code"), &code).unwrap();
     asha.press("Pay somebody").unwrap();
-    keep(&asha, "pay");
+    save_screenshot(&asha, "pay");
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
     asha.sees("chai").unwrap();
-    keep(&asha, "confirm");
+    save_screenshot(&asha, "confirm");
     asha.press("Pay ₹12.50").unwrap();
     ravi.sees("from").unwrap();
-    keep(&ravi, "received-dark");
+    save_screenshot(&ravi, "received-dark");
     asha.sees("●").unwrap();
-    keep(&asha, "paid");
+    save_screenshot(&asha, "paid");
 
     // Both wallets show the payment as settled (three filled dots).
     for window in [&asha, &ravi] {
@@ -112,7 +112,7 @@ fn two_people_pay_each_other_by_code() {
     asha.press("Done").unwrap();
     asha.press("All payments").unwrap();
     asha.sees("chai").unwrap();
-    keep(&asha, "history");
+    save_screenshot(&asha, "history");
     asha.write("input", "rent").unwrap();
     asha.sees("No payment matches").unwrap();
     asha.press("Back").unwrap();
@@ -120,35 +120,35 @@ fn two_people_pay_each_other_by_code() {
     ravi.press("All payments").unwrap();
     ravi.write("input", "12.5").unwrap();
     ravi.sees("₹12.50 received").unwrap();
-    keep(&ravi, "takings-dark");
+    save_screenshot(&ravi, "takings-dark");
     ravi.press("chai").unwrap();
     ravi.sees("Give it back").unwrap();
-    keep(&ravi, "detail-dark");
+    save_screenshot(&ravi, "detail-dark");
     asha.press("until").unwrap();
     asha.write("input", "1500").unwrap();
     asha.press("Ask your bank").unwrap();
     asha.sees("You asked for ₹1,500").unwrap();
-    keep(&asha, "limit");
+    save_screenshot(&asha, "limit");
     asha.press("Back").unwrap();
     asha.press("हिन्दी").unwrap();
     asha.sees("पैसे लें").unwrap();
-    keep(&asha, "home-hindi");
+    save_screenshot(&asha, "home-hindi");
 }
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn a_code_on_the_wall_is_paid_again_and_again() {
-    let village = Village::found();
+fn printed_qr_code_accepts_repeated_payments() {
+    let fixture = Fixture::start();
     let driver = Driver::start().unwrap();
-    let [asha, ravi] = [0, 1].map(|device| village.open(&driver, device, false));
+    let [asha, ravi] = [0, 1].map(|device| fixture.open(&driver, device, false));
     crate::set_midday_zone(&ravi);
     ravi.sees("₹1,000").unwrap();
     ravi.write("input.plain", "Ravi's Tea").unwrap();
     ravi.press("Get paid").unwrap();
     ravi.press("Make a code for the wall").unwrap();
     ravi.sees("Scan, type the amount, pay.").unwrap();
-    keep(&ravi, "poster");
-    let code = village.dir.path().join("poster.png");
+    save_screenshot(&ravi, "poster");
+    let code = fixture.dir.path().join("poster.png");
     ravi.picture(Some(".code"), &code).unwrap();
     ravi.press("Back").unwrap();
     for (sum, today) in [("7", "today ₹7"), ("8.5", "today ₹15.50")] {
@@ -164,9 +164,9 @@ fn a_code_on_the_wall_is_paid_again_and_again() {
 }
 
 #[test]
-fn an_address_is_good_once_and_others_learn_nothing() {
-    let village = Village::found();
-    let client = village.devices[0].client();
+fn wallet_link_is_single_use_and_api_requires_login() {
+    let fixture = Fixture::start();
+    let client = fixture.devices[0].client();
     let opened: Value = client.post("/v1/page", &json!({})).unwrap();
     let (base, code) = opened["url"].as_str().unwrap().split_once("/#").unwrap();
     let agent: ureq::Agent =
@@ -199,7 +199,7 @@ fn tap(window: &Window<'_>, within: &str, what: &str) {
 }
 
 /// Asserts that the whole demo page fits on a screen of this size.
-fn fits(window: &Window<'_>, (width, height): (u32, u32)) {
+fn assert_fits_screen(window: &Window<'_>, (width, height): (u32, u32)) {
     let script = format!(
         "const is_outside = (it) => {{
             const {{ left, top, right, bottom }} = it.getBoundingClientRect();
@@ -212,7 +212,7 @@ fn fits(window: &Window<'_>, (width, height): (u32, u32)) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "quick: needs chromium"]
-async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() {
+async fn demo_pays_offline_and_detects_double_spend() {
     let table = Table::lay().await.unwrap();
     let url = table.url();
     let serving = tokio::spawn(table.serve());
@@ -264,7 +264,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
             window.has_name().unwrap();
         }
         at(None);
-        fits(&window, small);
+        assert_fits_screen(&window, small);
 
         flip("bank");
         ask(ravi, &["1", "0"]);
@@ -285,7 +285,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
             window.until(|| Ok(window.run(count)? == steps), "steps that are ticked").unwrap();
         };
         ticked(3);
-        keep(&window, "table");
+        save_screenshot(&window, "table");
         flip("bank");
         at(ravi);
         window.sees("●●●").unwrap();
@@ -309,27 +309,27 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         tap_here("Next customer");
         at(None);
         window.sees("Box: 1 to carry").unwrap();
-        keep(&window, "table-box");
+        save_screenshot(&window, "table-box");
         ask(ravi, &["8"]);
         scan(saraswati, "Scan Ravi's Tea");
         tap_here("Pay ₹8");
         at(ravi);
         window.sees("from Saraswati").unwrap();
         at(None);
-        keep(&window, "table-cheat");
+        save_screenshot(&window, "table-cheat");
         tap_here("Send Meena to the bank");
         window.sees("Saraswati promised the same money twice").unwrap();
         ticked(8);
         window.sees("Box: empty").unwrap();
         flip("road");
-        keep(&window, "table-caught");
-        fits(&window, small);
+        save_screenshot(&window, "table-caught");
+        assert_fits_screen(&window, small);
         drop(window);
         let window = driver.open(large, false).unwrap();
         window.go(&url).unwrap();
         window.sees("Copy 1 of Saraswati").unwrap();
         window.sees("Saraswati promised the same money twice").unwrap();
-        fits(&window, large);
+        assert_fits_screen(&window, large);
     });
     played.await.unwrap();
     serving.abort();

@@ -31,14 +31,14 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Saves a screenshot for manual review if the environment variable `PICTURES` names a directory.
-pub(crate) fn keep(window: &Window<'_>, name: &str) {
+pub(crate) fn save_screenshot(window: &Window<'_>, name: &str) {
     if let Some(dir) = std::env::var_os("PICTURES") {
         window.picture(None, &Path::new(&dir).join(format!("people-{name}.png"))).unwrap();
     }
 }
 
 /// Switches a phone to the payer's home screen. The harness enrols every phone as a seller.
-pub(crate) fn mostly_pays(phone: &Window<'_>) {
+pub(crate) fn use_payer_home(phone: &Window<'_>) {
     phone.press("More").unwrap();
     phone.sees("What will this phone mostly do?").unwrap();
     phone.run("document.querySelector('input[name=first]').click()").unwrap();
@@ -48,7 +48,7 @@ pub(crate) fn mostly_pays(phone: &Window<'_>) {
 
 /// Requests the amount typed as `keys`, and saves a screenshot of the request's QR code to
 /// `picture`.
-pub(crate) fn ask(payee: &Window<'_>, keys: &str, memo: &str, picture: &Path) {
+pub(crate) fn request_payment(payee: &Window<'_>, keys: &str, memo: &str, picture: &Path) {
     payee.sees("Pay somebody").unwrap();
     // The payer's home screen has no keypad.
     if payee.run("return document.querySelector('.keys')").unwrap().is_null() {
@@ -68,7 +68,7 @@ pub(crate) fn pay(payer: &Window<'_>, picture: &Path, button: &str) {
 }
 
 /// Presses "Copy it as text" and returns the contents of the QR codes on the screen.
-pub(crate) fn copied(payer: &Window<'_>) -> String {
+pub(crate) fn copy_codes(payer: &Window<'_>) -> String {
     let keep = "navigator.clipboard.writeText = async (text) => { window.copied = text; }";
     payer.run(keep).unwrap();
     payer.press("Copy it as text").unwrap();
@@ -87,7 +87,7 @@ pub(crate) fn paste(window: &Window<'_>, text: &str) {
 
 /// Waits until the service worker has cached the wallet for offline use, which may take longer than
 /// joining.
-fn keeps_page(phone: &Window<'_>) {
+fn wait_until_cached(phone: &Window<'_>) {
     let is_kept =
         "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it?.active))";
     phone.until(|| Ok(phone.run(is_kept)? == true), "a page that is kept").unwrap();
@@ -95,54 +95,54 @@ fn keeps_page(phone: &Window<'_>) {
 
 /// Waits until the visible tab has taken over the wallet. The screen cannot show this, because a
 /// suspended tab keeps its old content.
-fn has_wallet(tab: &Window<'_>) {
+fn wait_for_wallet_handover(tab: &Window<'_>) {
     let answers = "return import('/page/device.js').then(({ ask }) => ask('/v1/phone')).then(() => true, () => false)";
     tab.until(|| Ok(tab.run(answers)? == true), "a tab with the wallet").unwrap();
 }
 
 #[test]
 #[ignore = "quick: needs chromium, page"]
-fn two_pages_join_and_pay_with_and_without_their_bank() {
+fn wallets_join_and_pay_online_and_offline() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", true).unwrap();
     let asha = bank.arrive(&driver, "Asha", false).unwrap();
-    keep(&asha, "invited");
-    bank.join(&asha, |window| keep(window, "digits")).unwrap();
+    save_screenshot(&asha, "invited");
+    bank.join(&asha, |window| save_screenshot(window, "digits")).unwrap();
     let code = bank.dir().join("code.png");
 
-    ask(&ravi, "12.5", "chai", &code);
-    keep(&ravi, "request");
+    request_payment(&ravi, "12.5", "chai", &code);
+    save_screenshot(&ravi, "request");
     asha.press("Pay somebody").unwrap();
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
     // The phones have had no contact: the QR code carries the payee's bank-signed name.
     asha.sees("Ravi's Tea").unwrap();
     asha.sees("This name was checked by their bank").unwrap();
-    keep(&asha, "confirm");
+    save_screenshot(&asha, "confirm");
     asha.press("Pay ₹12.50").unwrap();
     ravi.sees("from Asha").unwrap();
-    keep(&ravi, "received");
+    save_screenshot(&ravi, "received");
     asha.sees("●●●").unwrap();
-    keep(&asha, "paid");
+    save_screenshot(&asha, "paid");
     ravi.press("Next customer").unwrap();
     asha.press("Done").unwrap();
 
     // Stop the bank, then reload both wallets from their offline cache.
-    [&ravi, &asha].into_iter().for_each(keeps_page);
+    [&ravi, &asha].into_iter().for_each(wait_until_cached);
     bank.close().unwrap();
     for window in [&ravi, &asha] {
         window.run("location.reload()").unwrap();
         window.sees("until").unwrap();
     }
-    ask(&ravi, "70", "lunch", &code);
+    request_payment(&ravi, "70", "lunch", &code);
     pay(&asha, &code, "Pay ₹70");
     asha.sees("Do not pay again").unwrap();
-    keep(&asha, "payment-code");
+    save_screenshot(&asha, "payment-code");
     ravi.press("Scan their screen").unwrap();
-    paste(&ravi, &copied(&asha));
+    paste(&ravi, &copy_codes(&asha));
     ravi.sees("₹70").unwrap();
     ravi.sees("Checked on this device").unwrap();
-    keep(&ravi, "received-offline");
+    save_screenshot(&ravi, "received-offline");
 
     // Once the bank is back, both wallets show the payment as settled.
     bank.reopen().unwrap();
@@ -153,7 +153,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
 /// One online phone is enough to settle a payment, whether it is the payer's or the payee's.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn one_of_the_two_phones_has_a_network() {
+fn payment_settles_with_one_phone_online() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
@@ -167,11 +167,11 @@ fn one_of_the_two_phones_has_a_network() {
 
     // Only the shop is online: it submits the payment to the bank.
     roads[1].close();
-    ask(&ravi, "40", "chai", &code);
+    request_payment(&ravi, "40", "chai", &code);
     pay(&asha, &code, "Pay ₹40");
     asha.sees("Do not pay again").unwrap();
     ravi.press("Scan their screen").unwrap();
-    paste(&ravi, &copied(&asha));
+    paste(&ravi, &copy_codes(&asha));
     ravi.sees("from Asha").unwrap();
     ravi.sees("The bank has paid").unwrap();
     ravi.press("Next customer").unwrap();
@@ -184,20 +184,20 @@ fn one_of_the_two_phones_has_a_network() {
     // Only the customer is online: the bank settles before the shop has scanned the payment.
     roads[0].close();
     ravi.sees("No network").unwrap();
-    ask(&ravi, "15", "bun", &code);
+    request_payment(&ravi, "15", "bun", &code);
     pay(&asha, &code, "Pay ₹15");
     asha.sees("●●●").unwrap();
     ravi.press("Scan their screen").unwrap();
-    paste(&ravi, &copied(&asha));
+    paste(&ravi, &copy_codes(&asha));
     ravi.sees("₹15").unwrap();
     ravi.sees("from Asha").unwrap();
-    keep(&ravi, "word-of-the-bank");
+    save_screenshot(&ravi, "word-of-the-bank");
 }
 
 /// The phones communicate only by QR codes, through blurred simulated cameras.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn two_cameras_are_all_that_a_payment_needs() {
+fn offline_payment_works_through_blurred_cameras() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let films = ["ravi", "asha"].map(|name| bank.dir().join(name).with_extension("y4m"));
@@ -209,7 +209,7 @@ fn two_cameras_are_all_that_a_payment_needs() {
         phone
     });
     bank.close().unwrap();
-    ask(&ravi, "45", "samosa", &bank.dir().join("code.png"));
+    request_payment(&ravi, "45", "samosa", &bank.dir().join("code.png"));
     ravi.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
     ravi.press("Copy it as a link").unwrap();
     ravi.sees("Copied").unwrap();
@@ -218,7 +218,7 @@ fn two_cameras_are_all_that_a_payment_needs() {
     asha.press("Pay somebody").unwrap();
     asha.press("Pay ₹45").unwrap();
     asha.sees("Do not pay again").unwrap();
-    let shown = copied(&asha);
+    let shown = copy_codes(&asha);
     film_blurred(&films[0], &shown.lines().collect::<Vec<_>>()).unwrap();
     ravi.press("Scan their screen").unwrap();
     ravi.sees("from Asha").unwrap();
@@ -227,17 +227,17 @@ fn two_cameras_are_all_that_a_payment_needs() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
+fn unscanned_payment_triggers_warning_and_refund() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let asha = bank.welcome(&driver, "Asha", true).unwrap();
-    keeps_page(&ravi);
+    wait_until_cached(&ravi);
     bank.close().unwrap();
     let code = bank.dir().join("code.png");
-    ask(&ravi, "70", "lunch", &code);
+    request_payment(&ravi, "70", "lunch", &code);
     pay(&asha, &code, "Pay ₹70");
-    let unseen = copied(&asha);
+    let unseen = copy_codes(&asha);
     asha.press("Done").unwrap();
 
     // Reloading the shop's wallet keeps the same sale open.
@@ -245,26 +245,26 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     ravi.sees("Hold this to").unwrap();
     ravi.press("Cancel").unwrap();
     ravi.sees("Get paid").unwrap();
-    ask(&ravi, "70", "lunch", &code);
+    request_payment(&ravi, "70", "lunch", &code);
     asha.press("Pay somebody").unwrap();
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
     asha.sees("You have already sent").unwrap();
-    keep(&asha, "missed-dark");
+    save_screenshot(&asha, "missed-dark");
     asha.press("This is another purchase").unwrap();
     asha.press("Pay ₹70").unwrap();
     asha.sees("Do not pay again").unwrap();
     ravi.press("Scan their screen").unwrap();
-    let seen = copied(&asha);
+    let seen = copy_codes(&asha);
     paste(&ravi, &seen);
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
 
     // Scanning the same payment again does not count as a second payment.
-    ask(&ravi, "70", "lunch", &code);
+    request_payment(&ravi, "70", "lunch", &code);
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &seen);
     ravi.sees("You have this payment already").unwrap();
-    keep(&ravi, "had-before");
+    save_screenshot(&ravi, "had-before");
     ravi.press("Done").unwrap();
     ravi.sees("Hold this to").unwrap();
     ravi.press("Cancel").unwrap();
@@ -290,7 +290,7 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_second_tab_and_a_frozen_one_lose_nothing() {
+fn switching_tabs_keeps_wallet_state() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap().full();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -300,9 +300,9 @@ fn a_second_tab_and_a_frozen_one_lose_nothing() {
     ravi.go(url.as_str().unwrap()).unwrap();
     ravi.sees("₹1,000 until").unwrap();
     ravi.switch(&first).unwrap();
-    has_wallet(&ravi);
+    wait_for_wallet_handover(&ravi);
     ravi.sees("₹1,000 until").unwrap();
-    ask(&ravi, "5", "bun", &bank.dir().join("bun.png"));
+    request_payment(&ravi, "5", "bun", &bank.dir().join("bun.png"));
     // A sale left open in the suspended first tab appears in the second.
     ravi.switch(&second).unwrap();
     ravi.run("location.reload()").unwrap();
@@ -313,7 +313,7 @@ fn a_second_tab_and_a_frozen_one_lose_nothing() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_lost_phone_is_reported_from_the_next_one() {
+fn replacement_phone_reports_lost_phone() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let old = bank.welcome(&driver, "Asha", false).unwrap();
@@ -321,7 +321,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     let account = accounts["accounts"][0]["account"].clone();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let code = bank.dir().join("code.png");
-    ask(&ravi, "12.5", "chai", &code);
+    request_payment(&ravi, "12.5", "chai", &code);
     pay(&old, &code, "Pay ₹12.50");
     old.sees("●●●").unwrap();
     old.press("Done").unwrap();
@@ -332,14 +332,14 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     ravi.sees("Scan, type the amount, pay").unwrap();
     // The name loads later and shifts the QR code, so wait for it before the screenshot.
     ravi.sees("Ravi's Tea").unwrap();
-    keep(&ravi, "wall");
+    save_screenshot(&ravi, "wall");
     ravi.picture(Some(".code"), &code).unwrap();
     old.press("Pay somebody").unwrap();
     old.write("input[type=file]", code.to_str().unwrap()).unwrap();
     old.sees("Keep them for next time").unwrap();
     old.run("document.querySelector('input[type=checkbox]').click()").unwrap();
     old.write("input[inputmode]", "५").unwrap();
-    keep(&old, "keep");
+    save_screenshot(&old, "keep");
     old.press("Pay ₹5").unwrap();
     old.sees("●●●").unwrap();
     // The bank issues a second invitation for the same account.
@@ -354,10 +354,10 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     new.press("Saved payees").unwrap();
     new.press("✎").unwrap();
     new.write("input[maxlength]", ", tea").unwrap();
-    keep(&new, "person");
+    save_screenshot(&new, "person");
     new.press("Save").unwrap();
     new.sees("Ravi's Tea, tea").unwrap();
-    keep(&new, "people");
+    save_screenshot(&new, "people");
     new.press("Ravi's Tea, tea").unwrap();
     new.write("input[inputmode]", "7").unwrap();
     new.press("Pay ₹7").unwrap();
@@ -373,7 +373,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     new.sees("− ₹12.50").unwrap();
     new.press("Report it lost").unwrap();
     new.sees("What it did not pay of ₹982.50 comes back to you by").unwrap();
-    keep(&new, "account");
+    save_screenshot(&new, "account");
     old.press("Done").unwrap();
     // Only the old phone is frozen, and its wallet shows that.
     let frozen: Value = bank.client().get("/v1/limits").unwrap();
@@ -390,7 +390,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
     old.go(invited["url"].as_str().unwrap()).unwrap();
     old.sees("Begin again").unwrap();
-    keep(&old, "again");
+    save_screenshot(&old, "again");
     old.press("Begin again").unwrap();
     bank.confirm(&old, |_| ()).unwrap();
     old.sees("until").unwrap();
@@ -398,7 +398,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
+fn stolen_invitation_is_reported_and_thief_cannot_confirm() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let invited = json!({ "name": "Asha", "limit_minor": 100_000, "fund_minor": 500_000 });
@@ -414,7 +414,7 @@ fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
     asha.press("Join").unwrap();
     asha.sees("Scan the invitation").unwrap();
     asha.sees("Another phone").unwrap();
-    keep(&asha, "second");
+    save_screenshot(&asha, "second");
 
     // Staff freeze the phone that joined first, so its confirmation digits are refused.
     let digits = thief.run("return document.querySelector('.digits').textContent").unwrap();
@@ -436,13 +436,13 @@ fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
 /// The main button is visible without scrolling on the smallest screens, in portrait and landscape.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn the_button_is_in_sight_on_the_smallest_phones() {
+fn main_button_is_visible_on_smallest_screens() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     for (at, size) in [(320, 480), (640, 360)].into_iter().enumerate() {
         let window = driver.open(size, at == 1).unwrap();
         let fits = |screen: &str| {
-            keep(&window, &format!("small-{at}-{screen}"));
+            save_screenshot(&window, &format!("small-{at}-{screen}"));
             let below = "return document.querySelector('.dock > :last-child').getBoundingClientRect().bottom - innerHeight";
             let below = window.run(below).unwrap().as_f64().unwrap();
             assert!(below <= 0.0, "{screen} at {size:?}: the button is {below} too low");
@@ -451,23 +451,23 @@ fn the_button_is_in_sight_on_the_smallest_phones() {
         fits("invited");
         bank.join(&window, |_| fits("digits")).unwrap();
         fits("home");
-        ask(&window, "12.5", "chai", &bank.dir().join("code.png"));
+        request_payment(&window, "12.5", "chai", &bank.dir().join("code.png"));
         fits("request");
     }
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn what_is_given_back_is_no_income() {
+fn refund_is_not_counted_as_income() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     crate::set_midday_zone(&ravi);
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
-    mostly_pays(&asha);
+    use_payer_home(&asha);
     let code = bank.dir().join("code.png");
     for sum in ["30", "12"] {
-        ask(&ravi, sum, "chai", &code);
+        request_payment(&ravi, sum, "chai", &code);
         pay(&asha, &code, &format!("Pay ₹{sum}"));
         ravi.press("Next customer").unwrap();
         asha.sees("●●●").unwrap();
@@ -493,7 +493,7 @@ fn what_is_given_back_is_no_income() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn sums_are_read_as_people_type_them_and_nobody_joins_where_nothing_is_kept() {
+fn typed_amounts_parse_and_insecure_origin_cannot_join() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let window = bank.arrive(&driver, "Asha", false).unwrap();
@@ -502,7 +502,7 @@ fn sums_are_read_as_people_type_them_and_nobody_joins_where_nothing_is_kept() {
     let other = driver.open(PHONE, true).unwrap();
     other.go(&insecure).unwrap();
     other.sees("This browser cannot save your wallet").unwrap();
-    keep(&other, "nothing-kept");
+    save_screenshot(&other, "nothing-kept");
     let read = |text: &str| {
         let script = format!(
             "return import('/page/words.js').then(({{ readSum }}) => readSum({}, 'INR')).catch((it) => it.message)",
@@ -544,20 +544,20 @@ fn sums_are_read_as_people_type_them_and_nobody_joins_where_nothing_is_kept() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_page_that_is_stopped_while_it_pays_forgets_nothing() {
-    stop_while_paying(6);
+fn reload_while_paying_loses_nothing() {
+    reload_while_paying(6);
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_page_that_is_stopped_a_hundred_times_while_it_pays_forgets_nothing() {
-    stop_while_paying(100);
+fn hundred_reloads_while_paying_lose_nothing() {
+    reload_while_paying(100);
 }
 
 /// Pays a series of requests while reloading the wallet at least `stops` times. Asserts that every
 /// acknowledged payment survives, that no request is paid twice, and that the bank opens no
 /// double-spend case.
-fn stop_while_paying(stops: usize) {
+fn reload_while_paying(stops: usize) {
     const PAY: &str = "import('/page/device.js').then(async ({ ask }) => {
         const told = JSON.parse(sessionStorage.told ?? '[]');
         for (const uri of JSON.parse(sessionStorage.requests)) {
@@ -585,11 +585,11 @@ fn stop_while_paying(stops: usize) {
     let requests: Vec<Value> = (0..stops).flat_map(|stop| ask(1 + 5 * stop)).collect();
     let requests = json!(json!(requests).to_string());
     asha.run(&format!("sessionStorage.requests = {requests}")).unwrap();
-    let mut told = 0;
+    let mut acknowledged = 0;
     for stop in 0..10 * stops {
         // A busy machine may not have completed a payment yet, so allow extra rounds until one
         // succeeds.
-        if stop >= stops && told > 0 {
+        if stop >= stops && acknowledged > 0 {
             break;
         }
         asha.run(PAY).unwrap();
@@ -611,9 +611,9 @@ fn stop_while_paying(stops: usize) {
         })";
         let seen = asha.run(look).unwrap();
         assert_eq!((&seen["lost"], &seen["twice"]), (&json!([]), &json!(0)), "after stop {stop}");
-        told = seen["told"].as_u64().unwrap();
+        acknowledged = seen["told"].as_u64().unwrap();
     }
-    assert!(told > 0, "nothing was paid");
+    assert!(acknowledged > 0, "nothing was paid");
     let cases: Value = bank.client().get("/v1/cases").unwrap();
     assert_eq!(cases["cases"], json!([]));
 }
@@ -621,7 +621,7 @@ fn stop_while_paying(stops: usize) {
 /// Long names and a day's sales must not overflow the screen horizontally, in Hindi or English.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
+fn long_names_and_history_fit_small_screen() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let name = "श्री वेंकटेश्वर किराना एवं जनरल स्टोर, मुख्य बाज़ार";
@@ -644,19 +644,19 @@ fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
     shop.sees("today ₹247").unwrap();
     shop.press("हिन्दी").unwrap();
     shop.sees("पैसे लें").unwrap();
-    keep(&shop, "hindi-home");
+    save_screenshot(&shop, "hindi-home");
     let wide = "return document.documentElement.scrollWidth - innerWidth";
     assert_eq!(shop.run(wide).unwrap(), 0);
     shop.press("सभी भुगतान").unwrap();
     shop.sees("●●●").unwrap();
-    keep(&shop, "hindi-history");
+    save_screenshot(&shop, "hindi-history");
     assert_eq!(shop.run(wide).unwrap(), 0);
     asha.press("All payments").unwrap();
     asha.sees("●●●").unwrap();
-    keep(&asha, "long-history-dark");
+    save_screenshot(&asha, "long-history-dark");
     asha.press("rice and lentils").unwrap();
     asha.sees("Show that code again").unwrap();
-    keep(&asha, "long-detail-dark");
+    save_screenshot(&asha, "long-detail-dark");
     assert_eq!(asha.run(wide).unwrap(), 0);
 }
 

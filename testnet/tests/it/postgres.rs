@@ -30,7 +30,7 @@ fn is_alive(pid: u32) -> bool {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_server_is_durable_reached_by_its_socket_only_and_gone_when_dropped() {
+fn test_server_is_durable_private_and_removed_on_drop() {
     let server = Server::start(None).unwrap();
     let (dir, pid) = (server.dir().to_owned(), server.pid());
     let backend = block_on(async {
@@ -53,7 +53,7 @@ fn a_server_is_durable_reached_by_its_socket_only_and_gone_when_dropped() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn what_was_committed_is_there_after_a_kill_and_nothing_else() {
+fn only_committed_rows_survive_server_kill() {
     const ROWS: i64 = 100;
     const INSERT: &str = "INSERT INTO kept SELECT generate_series(1, 100)";
     let mut server = Server::start(None).unwrap();
@@ -75,7 +75,7 @@ fn what_was_committed_is_there_after_a_kill_and_nothing_else() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn the_bench_settles_in_a_database() {
+fn settle_bench_runs_on_postgres() {
     let dir = tempfile::tempdir().unwrap();
     // The database server runs as another user, who needs access to this directory.
     std::fs::set_permissions(dir.path(), Permissions::from_mode(0o711)).unwrap();

@@ -19,7 +19,7 @@ fn run(args: &[&str]) -> (Output, Value) {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn both_stores_keep_what_they_acknowledged() {
+fn acknowledged_writes_survive_power_cuts() {
     let (output, report) = run(&["--cuts", "15", "--seed", "2"]);
     assert_eq!((output.status.code(), &report["ok"]), (Some(0), &true.into()), "{report}");
     for store in STORES {
@@ -39,7 +39,7 @@ fn both_stores_keep_what_they_acknowledged() {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn without_the_barrier_both_stores_are_caught() {
+fn power_cuts_without_fsync_detect_data_loss() {
     let (output, report) = run(&["--cuts", "2", "--without-barrier"]);
     assert_eq!((output.status.code(), &report["ok"]), (Some(1), &false.into()), "{report}");
     for store in STORES {
@@ -51,7 +51,7 @@ fn without_the_barrier_both_stores_are_caught() {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn a_full_disk_is_named_and_what_was_acknowledged_stays() {
+fn full_disk_is_reported_and_keeps_acknowledged_writes() {
     let dir = tempfile::tempdir().unwrap();
     let disk = Disk::make(dir.path(), 16 << 20).unwrap();
     let path = disk.root().join("store");

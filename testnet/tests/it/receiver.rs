@@ -8,11 +8,11 @@ use std::sync::mpsc;
 
 pub(crate) struct Receiver {
     pub(crate) url: String,
-    posted: mpsc::Receiver<Posted>,
+    posted: mpsc::Receiver<PendingRequest>,
 }
 
 /// A received request that has not been answered yet: its connection and its body.
-pub(crate) struct Posted(TcpStream, Vec<u8>);
+pub(crate) struct PendingRequest(TcpStream, Vec<u8>);
 
 impl Receiver {
     pub(crate) fn start() -> Self {
@@ -25,12 +25,12 @@ impl Receiver {
         Self { url, posted }
     }
 
-    pub(crate) fn next(&self) -> Posted {
+    pub(crate) fn next(&self) -> PendingRequest {
         self.posted.recv_timeout(PATIENCE).unwrap()
     }
 }
 
-fn read(stream: TcpStream) -> Option<Posted> {
+fn read(stream: TcpStream) -> Option<PendingRequest> {
     let mut reader = BufReader::new(stream);
     let head = reader.by_ref().lines().map_while(Result::ok).take_while(|it| !it.is_empty());
     let length = head
@@ -38,12 +38,12 @@ fn read(stream: TcpStream) -> Option<Posted> {
         .last()?;
     let mut body = vec![0; length];
     reader.read_exact(&mut body).ok()?;
-    Some(Posted(reader.into_inner(), body))
+    Some(PendingRequest(reader.into_inner(), body))
 }
 
-impl Posted {
+impl PendingRequest {
     /// Responds with `201 Created`, ignoring a closed connection, and returns the request body.
-    pub(crate) fn take(mut self) -> Vec<u8> {
+    pub(crate) fn acknowledge(mut self) -> Vec<u8> {
         let _heard = self
             .0
             .write_all(b"HTTP/1.1 201 Created\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");

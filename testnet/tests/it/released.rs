@@ -19,7 +19,7 @@ pub(crate) fn releases(file: &str) -> Vec<PathBuf> {
 
 #[test]
 #[ignore = "quick: needs xz"]
-fn a_bank_and_its_devices_open_as_they_were_and_go_on() {
+fn released_data_opens_unchanged_and_accepts_payments() {
     for release in releases("world.tar.xz") {
         world::World::unpack(&release).holds(&[]);
     }

@@ -28,7 +28,7 @@ fn turn_on(world: &mut World) {
 
 /// Settles a payment, rolls the journal back to a copy without it, and waits until the shop is paid
 /// again. `goes_on` restarts the gateway on that copy.
-fn lose_a_payment(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -> Output)) {
+fn assert_lost_payment_recovers(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -> Output)) {
     let dir = tempfile::tempdir().unwrap();
     let (binaries, names) = (Binaries::find().unwrap(), ["Asha", "Ravi"].map(str::to_owned));
     let program = binaries.gateway.clone();
@@ -57,8 +57,8 @@ fn lose_a_payment(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -> Output)) {
 }
 
 #[test]
-fn what_a_restored_bank_has_lost_comes_back_after_it_was_rebuilt() {
-    lose_a_payment(|world, run| {
+fn lost_payment_is_recovered_after_rebuild() {
+    assert_lost_payment_recovers(|world, run| {
         let rebuilt = run("rebuild");
         assert!(
             rebuilt.status.success()
@@ -69,8 +69,8 @@ fn what_a_restored_bank_has_lost_comes_back_after_it_was_rebuilt() {
 }
 
 #[test]
-fn what_a_restored_bank_has_lost_comes_back_after_it_was_resumed() {
-    lose_a_payment(|world, run| {
+fn lost_payment_is_recovered_after_resume() {
+    assert_lost_payment_recovers(|world, run| {
         turn_on(world);
         assert!(!run("resume").status.success(), "the mesh knows of newer books");
         let status: Value = world.gateway.client().get("/v1/status").unwrap();

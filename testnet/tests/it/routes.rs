@@ -31,7 +31,7 @@ fn section(title: &str, description: &Value) -> String {
 }
 
 #[test]
-fn the_manual_lists_every_route() {
+fn route_reference_matches_openapi() {
     let dir = tempfile::tempdir().unwrap();
     let running = Running::start(&Binaries::find().unwrap(), dir.path());
     let agent = ureq::Agent::config_builder().proxy(None).build().new_agent();

@@ -12,7 +12,7 @@ const RADIO: [&str; 6] =
 /// Runs a recorded scenario and asserts that no invariant is violated. Omitted parameters get
 /// common defaults.
 #[track_caller]
-fn holds(seed: u64, parts: Value) {
+fn assert_no_violation(seed: u64, parts: Value) {
     let mut all = json!({
         "gateways": 1, "banks": 1, "payments_per_hour": 6, "scope_bits": 0,
         "expiry_minutes": 1440, "claim_minutes": 10080, "faults": {}, "adversaries": [],
@@ -31,71 +31,71 @@ fn holds(seed: u64, parts: Value) {
 /// returned.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_refund_goes_back() {
+fn refused_refund_is_counted_once() {
     let parts = json!({
         "nodes": 14, "minutes": 3,
         "radio": [50, 17, 20, 56, 18, 4],
         "adversaries": ["refund-launderer"],
     });
-    holds(154, parts);
+    assert_no_violation(154, parts);
 }
 
 /// The audit trace attributed a receipt signed by a cloned phone to the original phone.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_clone_signs_receipts() {
+fn clone_receipt_is_not_attributed_to_original() {
     let parts = json!({
         "nodes": 8, "minutes": 19,
         "radio": [28, 20, 0, 60, 27, 3],
         "adversaries": ["cloned-phone"],
     });
-    holds(159, parts);
+    assert_no_violation(159, parts);
 }
 
 /// The audit trace counted a payment that only a wallet retains as part of the replicated core set.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_wallet_keeps_what_a_restored_bank_forgot() {
+fn wallet_only_payment_is_not_counted_as_replicated() {
     let parts = json!({
         "nodes": 13, "gateways": 2, "banks": 2, "minutes": 30,
         "radio": [47, 9, 100, 86, 17, 4],
         "faults": { "read-errors": 2, "gateway-crash": 1, "new-phone": 2, "bank-restored": 2 },
         "adversaries": ["colluder", "late-claimer"],
     });
-    holds(167, parts);
+    assert_no_violation(167, parts);
 }
 
 /// The invariant checker treated a log entry that a device had deleted and stored again as a new
 /// entry.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn an_own_entry_is_stored_again() {
+fn entry_stored_again_is_not_counted_as_new() {
     let parts = json!({
         "nodes": 13, "minutes": 60,
         "radio": [45, 24, 50, 84, 42, 3],
         "faults": { "crash": 4, "slow-disk": 1, "clock-jump": 2, "jam": 1, "new-phone": 1 },
         "adversaries": ["cloned-phone", "long-branch", "false-total"],
     });
-    holds(207, parts);
+    assert_no_violation(207, parts);
 }
 
 /// The invariant checker expected a payment to settle although both phones that held it were lost.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn both_phones_are_lost() {
+fn payment_on_lost_phones_need_not_settle() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45,
         "radio": [31, 19, 50, 32, 17, 6],
         "faults": { "night": 1, "new-phone": 2 },
     });
-    holds(469, parts);
+    assert_no_violation(469, parts);
 }
 
 /// The audit trace omitted payment outcomes that the bank had persisted just before it crashed
 /// without responding.
 #[test]
 #[ignore = "long: a large village"]
-fn a_bank_goes_down_before_it_answers() {
+fn outcomes_persisted_before_crash_are_audited() {
     let parts = json!({
         "nodes": 20, "gateways": 2, "minutes": 45,
         "radio": [29, 8, 50, 21, 57, 5],
@@ -105,14 +105,14 @@ fn a_bank_goes_down_before_it_answers() {
         },
         "adversaries": ["cloned-phone", "neighbour-breaker"],
     });
-    holds(696, parts);
+    assert_no_violation(696, parts);
 }
 
 /// A pending device crash fired when the simulation's final fault-free phase closed the device's
 /// links.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn nobody_goes_down_in_the_calm() {
+fn no_device_crashes_in_fault_free_phase() {
     let parts = json!({
         "nodes": 17, "minutes": 60, "expiry_minutes": 30, "claim_minutes": 600,
         "radio": [25, 22, 50, 46, 51, 5],
@@ -121,7 +121,7 @@ fn nobody_goes_down_in_the_calm() {
             "liar-in-sync", "silent-payee", "liar-in-sync", "stale-checkpoint", "withholding-relay",
         ],
     });
-    holds(1013, parts);
+    assert_no_violation(1013, parts);
 }
 
 /// A cloned phone made a payment at a sequence number that the bank had already decided for another
@@ -129,7 +129,7 @@ fn nobody_goes_down_in_the_calm() {
 /// the bank.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn what_contradicts_a_decided_entry_becomes_a_proof() {
+fn conflict_with_decided_entry_produces_proof() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "banks": 2, "minutes": 45,
         "radio": [44, 18, 50, 59, 58, 3],
@@ -139,14 +139,14 @@ fn what_contradicts_a_decided_entry_becomes_a_proof() {
         },
         "adversaries": ["false-total", "cloned-phone", "false-total", "wrong-key"],
     });
-    holds(5050, parts);
+    assert_no_violation(5050, parts);
 }
 
 /// A bank restored from an old journal paid deferred payments after the claim deadline, with money
 /// that the newer journal had already paid to others.
 #[test]
 #[ignore = "long: a large village"]
-fn what_was_kept_back_is_paid_by_no_copy() {
+fn restored_bank_does_not_overpay_deferred_payments() {
     let parts = json!({
         "nodes": 17, "minutes": 60, "expiry_minutes": 30, "claim_minutes": 600,
         "radio": [48, 23, 50, 89, 89, 6],
@@ -156,14 +156,14 @@ fn what_was_kept_back_is_paid_by_no_copy() {
         },
         "adversaries": ["late-claimer", "colluder"],
     });
-    holds(60142369, parts);
+    assert_no_violation(60142369, parts);
 }
 
 /// A bank restored from an old journal paid a colluder's deferred payments with money that it had
 /// already paid out.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_colluder_is_paid_by_no_copy() {
+fn restored_bank_does_not_overpay_colluder() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "minutes": 30,
         "radio": [26, 19, 50, 33, 77, 3],
@@ -175,14 +175,14 @@ fn a_colluder_is_paid_by_no_copy() {
             "flooder", "replayer", "colluder", "false-total", "false-total", "replayer",
         ],
     });
-    holds(70000299, parts);
+    assert_no_violation(70000299, parts);
 }
 
 /// A bank restored from an old journal paid deferred payments with money that it had already paid
 /// out, in a run with refunds and refusals.
 #[test]
 #[ignore = "long: a large village"]
-fn a_launderer_is_paid_by_no_copy() {
+fn restored_bank_does_not_overpay_refund_launderer() {
     let parts = json!({
         "nodes": 19, "minutes": 45,
         "radio": [47, 13, 0, 70, 25, 6],
@@ -192,14 +192,14 @@ fn a_launderer_is_paid_by_no_copy() {
             "selective-relay", "refund-launderer",
         ],
     });
-    holds(70000383, parts);
+    assert_no_violation(70000383, parts);
 }
 
 /// A restored bank paid, after the deadline, a payment that its earlier journal had settled. After
 /// a second restore, the invariant checker reported this as a violation.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn what_a_replaced_copy_has_paid_was_in_time() {
+fn resettled_payment_is_not_late_after_second_restore() {
     let parts = json!({
         "nodes": 14, "minutes": 60, "visits": true,
         "radio": [50, 12, 20, 59, 31, 5],
@@ -210,14 +210,14 @@ fn what_a_replaced_copy_has_paid_was_in_time() {
         "adversaries": ["wrong-key", "selective-relay", "liar-in-sync", "refund-launderer"],
         "ways": { "away": 3, "away_days": 20, "standing": 2 },
     });
-    holds(218890809352180, parts);
+    assert_no_violation(218890809352180, parts);
 }
 
 /// The invariant checker reported a payment as late when a restored bank settled it again, although
 /// the lost journal had settled it in time.
 #[test]
 #[ignore = "long: a large village"]
-fn what_was_settled_before_is_in_time() {
+fn resettled_payment_is_not_late_after_restore() {
     let parts = json!({
         "nodes": 17, "minutes": 90,
         "radio": [44, 1, 20, 42, 75, 4],
@@ -227,14 +227,14 @@ fn what_was_settled_before_is_in_time() {
         },
         "adversaries": ["late-claimer", "selective-relay"],
     });
-    holds(70000099, parts);
+    assert_no_violation(70000099, parts);
 }
 
 /// A full load at startup compared a double spender's entries that only the wallet retained with
 /// later ones, and derived proofs that the node did not have before.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_start_in_full_proves_no_more() {
+fn full_load_derives_no_extra_proofs() {
     let parts = json!({
         "nodes": 15, "minutes": 90, "expiry_minutes": 45, "claim_minutes": 900, "visits": true,
         "radio": [35, 8, 100, 74, 64, 6],
@@ -246,7 +246,7 @@ fn a_start_in_full_proves_no_more() {
             "replayer", "neighbour-breaker", "refund-launderer", "stale-checkpoint", "forker",
         ],
     });
-    holds(232_559_034_370_113, parts);
+    assert_no_violation(232_559_034_370_113, parts);
 }
 
 /// The invariant checker expected a double-spend proof from payments that no node relays: those
@@ -254,7 +254,7 @@ fn a_start_in_full_proves_no_more() {
 /// restore.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn what_nobody_carries_proves_nothing() {
+fn unrelayed_payments_require_no_proof() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45, "visits": true,
         "radio": [25, 17, 100, 43, 80, 3],
@@ -264,7 +264,7 @@ fn what_nobody_carries_proves_nothing() {
         },
         "adversaries": ["two-faced-bank", "two-faced-bank", "flooder", "long-branch", "sweeper"],
     });
-    holds(265_297_374_412_691, parts);
+    assert_no_violation(265_297_374_412_691, parts);
     let parts = json!({
         "nodes": 18, "minutes": 60, "visits": true,
         "radio": [30, 16, 0, 38, 53, 5],
@@ -275,7 +275,7 @@ fn what_nobody_carries_proves_nothing() {
         "adversaries": ["neighbour-breaker", "long-branch"],
         "ways": { "online": 3, "away": 4, "away_days": 20, "steady_percent": 30, "standing": 6 },
     });
-    holds(265_297_374_412_721, parts);
+    assert_no_violation(265_297_374_412_721, parts);
     let parts = json!({
         "nodes": 19, "minutes": 45, "visits": true,
         "radio": [40, 20, 50, 42, 60, 4],
@@ -288,14 +288,14 @@ fn what_nobody_carries_proves_nothing() {
             "sweeper",
         ],
     });
-    holds(881_211, parts);
+    assert_no_violation(881_211, parts);
 }
 
 /// The invariant checker counted grants as spendable although the device's log had moved on to a
 /// later grant, which the restored journal did not contain.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_grant_that_the_log_has_passed_promises_nothing() {
+fn superseded_grant_is_not_counted_as_spendable() {
     let parts = json!({
         "nodes": 12, "minutes": 90, "visits": true,
         "radio": [40, 5, 20, 59, 56, 4],
@@ -306,14 +306,14 @@ fn a_grant_that_the_log_has_passed_promises_nothing() {
         "adversaries": ["false-total", "double-spender", "cloned-phone"],
         "ways": { "online": 3, "away": 2, "away_days": 20, "steady_percent": 100, "standing": 4 },
     });
-    holds(568_639_993_772, parts);
+    assert_no_violation(568_639_993_772, parts);
 }
 
 /// Two conflicting payments went to a phone that its owner had already lost. Because that phone
 /// accepted them, the owner lost both.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_lost_phone_that_accepts_costs_its_owner_nothing() {
+fn acceptance_by_lost_phone_costs_owner_nothing() {
     let parts = json!({
         "nodes": 18, "gateways": 2, "banks": 2, "minutes": 45, "expiry_minutes": 22,
         "claim_minutes": 450, "visits": true,
@@ -325,14 +325,14 @@ fn a_lost_phone_that_accepts_costs_its_owner_nothing() {
         "adversaries": ["two-faced-bank", "double-spender", "wrong-key", "late-claimer"],
         "ways": { "standing": 3 },
     });
-    holds(183_773_460_342_885, parts);
+    assert_no_violation(183_773_460_342_885, parts);
 }
 
 /// The auditor missed a lost phone's receipt, which revealed the contents of a payment that only
 /// its payee could decrypt.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn a_lost_phone_opens_a_payment() {
+fn auditor_uses_receipt_from_lost_phone() {
     let parts = json!({
         "nodes": 16, "gateways": 2, "banks": 2, "minutes": 30, "visits": true,
         "radio": [33, 4, 20, 68, 67, 3],
@@ -343,14 +343,14 @@ fn a_lost_phone_opens_a_payment() {
         "adversaries": ["two-faced-bank", "wrong-key", "false-total", "sweeper"],
         "ways": { "online": 2, "alone": 4, "standing": 1 },
     });
-    holds(180_898_143_775_730, parts);
+    assert_no_violation(180_898_143_775_730, parts);
 }
 
 /// The auditor reported a reserve as released too early. A later grant had already ended the first
 /// one, but a cloned phone's close entry arrived afterwards.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn close_arrives_after_a_later_grant() {
+fn late_close_does_not_make_release_early() {
     let parts = json!({
         "nodes": 14, "minutes": 60, "visits": true,
         "radio": [38, 10, 50, 20, 85, 4],
@@ -360,14 +360,14 @@ fn close_arrives_after_a_later_grant() {
             "online": 3, "away": 2, "away_days": 3, "steady_percent": 30, "standing": 6, "cash": 16,
         },
     });
-    holds(277_926_685_884_907, parts);
+    assert_no_violation(277_926_685_884_907, parts);
 }
 
 /// The invariant checker expected a notification for a phone whose enrolment the restored journal
 /// had lost.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn restored_books_lack_the_payee() {
+fn payee_lost_in_restore_needs_no_notification() {
     let parts = json!({
         "nodes": 16, "minutes": 60, "visits": true,
         "radio": [46, 22, 100, 88, 53, 3],
@@ -378,5 +378,5 @@ fn restored_books_lack_the_payee() {
         "adversaries": ["refund-launderer", "false-total", "forker"],
         "ways": { "standing": 7, "cash": 20 },
     });
-    holds(43_357_556_849_020, parts);
+    assert_no_violation(43_357_556_849_020, parts);
 }

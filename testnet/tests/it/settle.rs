@@ -28,7 +28,7 @@ fn check_row(row: &Value) {
 
 #[test]
 #[ignore = "long: a bench"]
-fn a_small_bank_is_measured_beside_its_ceiling() {
+fn settle_bench_reports_consistent_metrics() {
     let dir = tempfile::tempdir().unwrap();
     let (plot, page) = (dir.path().join("settle.svg"), dir.path().join("settle.md"));
     let mut command = Command::new(PROGRAM);
@@ -47,8 +47,8 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
     assert_eq!(report["audit_ok"], true, "{}", report["findings"]);
     for one in expectations {
         let name = one["name"].as_str().unwrap();
-        let certain = name.contains("findings") || name.contains("not settled");
-        assert!(!certain || one["held"] == true, "{one}");
+        let is_deterministic = name.contains("findings") || name.contains("not settled");
+        assert!(!is_deterministic || one["held"] == true, "{one}");
     }
 
     let ceiling = &report["ceiling"];
@@ -75,12 +75,12 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
     let parts = report["growth"]["parts"].as_array().unwrap();
     let settled: Vec<u64> = parts.iter().map(|part| number(part, "settled")).collect();
     assert_eq!(settled, (1..=10).map(|part| part * settled[0]).collect::<Vec<_>>());
-    let middle = |parts: &[Value]| {
+    let median = |parts: &[Value]| {
         let mut per_s: Vec<u64> = parts.iter().map(|part| number(part, "per_s")).collect();
         per_s.sort_unstable();
         per_s[(per_s.len() - 1) / 2]
     };
-    let ratio = middle(&parts[6..]) * 1_000 / middle(&parts[1..5]);
+    let ratio = median(&parts[6..]) * 1_000 / median(&parts[1..5]);
     assert_eq!(thousandths(&report, "growth_ratio"), ratio);
     // Each payment is one journal event, and bank checkpoints add more.
     assert!(number(&report["growth"], "events") > settled[9]);
@@ -105,7 +105,7 @@ fn a_small_bank_is_measured_beside_its_ceiling() {
 }
 
 #[test]
-fn what_is_left_out_has_no_figure() {
+fn settle_bench_omits_unselected_parts() {
     let mut command = Command::new(PROGRAM);
     command.args(["bench", "settle", "--json", "--quick", "--authors", "20", "--only", "ceiling"]);
     let output = command.output().unwrap();
@@ -120,7 +120,7 @@ fn what_is_left_out_has_no_figure() {
 }
 
 #[test]
-fn a_machine_without_postgres_is_told_so_at_once() {
+fn settle_bench_fails_fast_without_postgres() {
     let dir = tempfile::tempdir().unwrap();
     let mut command = Command::new(PROGRAM);
     command.args(["bench", "settle", "--json", "--only", "postgres"]);

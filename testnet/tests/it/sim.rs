@@ -22,9 +22,9 @@ fn scenario(seed: u64, mut parts: Value) -> Scenario {
 
 #[test]
 #[ignore = "long: dozens of simulated mornings"]
-fn small_mixes_hold() {
+fn small_random_scenarios_keep_invariants() {
     let mut settled = 0;
-    let mut struck = BTreeSet::new();
+    let mut faults_seen = BTreeSet::new();
     let mut adversaries = BTreeSet::new();
     for seed in 1..=50 {
         let fixed = Fixed {
@@ -36,11 +36,11 @@ fn small_mixes_hold() {
         let run = run(seed, &scenario, None).unwrap();
         assert_eq!(run.violation, None, "seed {seed}");
         settled += run.counters.settled;
-        struck.extend(scenario.faults.into_keys());
+        faults_seen.extend(scenario.faults.into_keys());
         adversaries.extend(scenario.adversaries);
     }
     assert!(settled > 500, "{settled}");
-    assert_eq!(struck.len(), Fault::ALL.len(), "every kind of fault takes part");
+    assert_eq!(faults_seen.len(), Fault::ALL.len(), "every kind of fault takes part");
     assert!(adversaries.len() > Adversary::ALL.len() / 2, "{adversaries:?}");
 }
 
@@ -48,7 +48,7 @@ fn small_mixes_hold() {
 /// that sign entries which move no money.
 #[test]
 #[ignore = "long: simulated mornings"]
-fn other_ways_of_life_hold() {
+fn unusual_usage_patterns_keep_invariants() {
     let mut settled = 0;
     for (seed, ways, adversary) in [
         (1, json!({ "online": 8 }), None),
@@ -71,7 +71,7 @@ fn other_ways_of_life_hold() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn people_draw_on_all_that_they_have() {
+fn simulation_covers_multi_part_payments_and_recalls() {
     let (mut in_parts, mut recalls) = (0, 0);
     for seed in 1..=4 {
         let parts = json!({
@@ -87,7 +87,7 @@ fn people_draw_on_all_that_they_have() {
 }
 
 #[test]
-fn one_seed_is_one_run() {
+fn same_seed_gives_same_trace() {
     let short = |seed| scenario(seed, json!({ "nodes": 8, "minutes": 15 }));
     let digest = |seed| run(seed, &short(seed), None).unwrap().trace_digest;
     assert_eq!(digest(7), digest(7));
@@ -96,7 +96,7 @@ fn one_seed_is_one_run() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn a_part_that_is_switched_off_does_not_shift_the_others() {
+fn enabling_fault_does_not_change_contacts() {
     let parts = json!({ "nodes": 8, "minutes": 20, "adversaries": [], "faults": {} });
     let whole = scenario(5, parts);
     let mut other = whole.clone();
@@ -106,7 +106,7 @@ fn a_part_that_is_switched_off_does_not_shift_the_others() {
 }
 
 #[test]
-fn a_recording_is_followed_event_by_event() {
+fn replay_matches_recording_and_detects_changes() {
     let (run, text) = record(3, &scenario(3, json!({ "nodes": 6, "minutes": 6 })), None).unwrap();
     assert_eq!(run.violation, None);
     let whole = replay(&text, None, Some(2), None).unwrap();
@@ -121,7 +121,7 @@ fn a_recording_is_followed_event_by_event() {
 
 #[test]
 #[ignore = "long: a simulated morning for each adversary"]
-fn every_adversary_acts() {
+fn every_adversary_acts_without_breaking_invariants() {
     for kind in Adversary::ALL {
         let parts = json!({
             "nodes": 9, "gateways": 2, "banks": 2, "minutes": 45, "payments_per_hour": 12,
@@ -138,7 +138,7 @@ fn every_adversary_acts() {
 
 /// Runs a scenario with seeds 1 to `seeds`, asserts that no invariant is violated, and returns the
 /// summed counters.
-fn held(seeds: u64, parts: &Value) -> Counters {
+fn run_seeds(seeds: u64, parts: &Value) -> Counters {
     let mut counters = Counters::default();
     for seed in 1..=seeds {
         let run = run(seed, &scenario(seed, parts.clone()), None).unwrap();
@@ -150,24 +150,24 @@ fn held(seeds: u64, parts: &Value) -> Counters {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn a_bank_goes_on_from_an_old_copy_of_its_books() {
+fn restore_from_old_journal_keeps_invariants() {
     let parts = json!({
         "nodes": 9, "gateways": 2, "banks": 1, "minutes": 45, "payments_per_hour": 12,
         "adversaries": [], "faults": { "bank-restored": 2, "new-phone": 1 },
     });
-    let counters = held(8, &parts);
+    let counters = run_seeds(8, &parts);
     assert!(counters.restored > 4 && counters.stopped > 0, "{counters:?}");
 }
 
 /// Restores repeatedly, including from copies of restored, stopped and freshly rebuilt banks.
 #[test]
 #[ignore = "long: simulated mornings"]
-fn a_bank_that_is_restored_again_and_again_loses_no_cash() {
+fn repeated_restores_lose_no_cash_deposits() {
     let parts = json!({
         "nodes": 9, "gateways": 2, "banks": 1, "minutes": 90, "adversaries": [],
         "faults": { "bank-restored": 8, "gateway-crash": 4 }, "ways": { "cash": 12 },
     });
-    let counters = held(8, &parts);
+    let counters = run_seeds(8, &parts);
     assert!(counters.paid_in > 50 && counters.rebuilt > 8, "{counters:?}");
 }
 
@@ -175,7 +175,7 @@ fn a_bank_that_is_restored_again_and_again_loses_no_cash() {
 /// lose.
 #[test]
 #[ignore = "long: simulated mornings"]
-fn beside_an_old_copy_a_lost_payment_is_still_caught() {
+fn lost_payment_bug_is_caught_despite_restore() {
     let parts = json!({
         "nodes": 9, "gateways": 1, "banks": 1, "minutes": 45, "payments_per_hour": 12,
         "adversaries": [], "faults": { "bank-restored": 1 },
@@ -189,21 +189,21 @@ fn beside_an_old_copy_a_lost_payment_is_still_caught() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn a_bank_in_two_hands_stops_and_harms_no_other_banks_customers() {
+fn equivocating_bank_stops_without_harming_other_banks() {
     let parts = json!({
         "nodes": 10, "gateways": 2, "banks": 2, "minutes": 45, "payments_per_hour": 12,
         "adversaries": ["two-faced-bank"], "faults": { "crash": 3 },
     });
-    assert!(held(6, &parts).stopped > 0);
+    assert!(run_seeds(6, &parts).stopped > 0);
 }
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn colluders_draw_on_the_guarantee_and_no_more() {
+fn colluders_cannot_exceed_bank_guarantee() {
     let parts = json!({
         "nodes": 9, "minutes": 45, "adversaries": ["colluder", "refund-launderer"], "faults": {},
     });
-    assert!(held(4, &parts).guaranteed > 0);
+    assert!(run_seeds(4, &parts).guaranteed > 0);
 }
 
 /// Runs seeds with an injected bug, and returns the first invariant that fails.
@@ -244,7 +244,7 @@ fn catch(bug: Bug) -> Invariant {
 
 #[test]
 #[ignore = "long: a simulated morning for each bug"]
-fn every_bug_is_caught() {
+fn every_injected_bug_is_caught() {
     for bug in Bug::ALL {
         assert_eq!(catch(bug), bug.breaks(), "{bug:?}");
     }
@@ -252,7 +252,7 @@ fn every_bug_is_caught() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn a_failing_run_is_made_smaller() {
+fn shrinking_minimises_failing_scenario() {
     let parts = json!({ "nodes": 9, "gateways": 1, "banks": 1, "minutes": 20 });
     let bug = Some(Bug::PostsTwice);
     let failing = run(4, &scenario(4, parts), bug).unwrap();
@@ -266,7 +266,7 @@ fn a_failing_run_is_made_smaller() {
 }
 
 #[test]
-fn the_scenario_of_the_documentation_is_one() {
+fn documented_scenario_is_valid_and_complete() {
     let page = include_str!("../../../docs/internals/simulator.md");
     let block = page.split("```json\n").nth(1).unwrap().split("```").next().unwrap();
     let parts: Value = serde_json::from_str(block).unwrap();
@@ -279,7 +279,7 @@ fn the_scenario_of_the_documentation_is_one() {
 
 #[test]
 #[ignore = "long: a simulated town"]
-fn a_town_loses_less_with_lower_limits_and_pays_for_it() {
+fn scored_limits_cut_losses_but_refuse_more_payments() {
     use hundi_testnet::sim::risk::{Limits, live};
     let card = hundi_risk::card::Card::usual();
     let [high, scored] =

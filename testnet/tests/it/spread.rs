@@ -17,7 +17,7 @@ fn setting(links: Links, shape: Shape) -> Setting {
 }
 
 #[test]
-fn news_reaches_everybody_over_links_that_stand() {
+fn gossip_reaches_every_node_over_static_links() {
     for (links, shape) in
         [(Links::Wifi, Shape::Random), (Links::Wifi, Shape::Sparse), (Links::Ble, Shape::Grid)]
     {
@@ -34,7 +34,7 @@ fn news_reaches_everybody_over_links_that_stand() {
 
 #[test]
 #[ignore = "long: simulated days"]
-fn a_village_pays_for_as_long_as_its_bank_allows_and_couriers_keep_it_going() {
+fn offline_village_pays_within_limits_and_couriers_renew_them() {
     let live = |couriers, payments, days| {
         let village = Village { payments, days };
         couriers::run(1, &couriers::Setting { people: 6, couriers, village, days: 5 }).unwrap()
@@ -51,7 +51,7 @@ fn a_village_pays_for_as_long_as_its_bank_allows_and_couriers_keep_it_going() {
 }
 
 #[test]
-fn a_cheat_costs_no_more_than_the_rule_says() {
+fn double_spend_losses_stay_within_bounds() {
     for pattern in [Pattern::Whole, Pattern::Divided] {
         let honest = partitions::run(1, 1, pattern).unwrap();
         assert_eq!((honest.bank_lost, honest.payees_lost), (0, 0), "{honest:?}");
@@ -69,7 +69,7 @@ fn a_cheat_costs_no_more_than_the_rule_says() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn the_bench_of_villages_prints_one_object() {
+fn village_bench_writes_report_and_plot() {
     let dir = tempfile::tempdir().unwrap();
     let (plot, page) = (dir.path().join("village.svg"), dir.path().join("village.md"));
     let mut command = Command::new(PROGRAM);
@@ -91,7 +91,7 @@ fn the_bench_of_villages_prints_one_object() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn the_bench_of_spreading_draws_what_it_measured() {
+fn spread_bench_writes_report_and_plot() {
     let dir = tempfile::tempdir().unwrap();
     let (plot, page) = (dir.path().join("spread.svg"), dir.path().join("spread.md"));
     let mut command = Command::new(PROGRAM);
@@ -108,7 +108,7 @@ fn the_bench_of_spreading_draws_what_it_measured() {
 
 #[test]
 #[ignore = "long: simulated groups"]
-fn people_in_a_group_agree_in_the_end_and_each_bill_is_paid_once_or_returns() {
+fn groups_converge_and_bills_are_paid_once_or_returned() {
     let outcomes: Vec<_> = (1..=6).map(|seed| groups::run(seed).unwrap()).collect();
     println!("{outcomes:?}");
     assert!(outcomes.iter().any(|it| it.paid > 0 && it.returned > 0 && it.disputed > 0));

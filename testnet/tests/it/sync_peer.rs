@@ -28,7 +28,7 @@ impl Peer {
     }
 
     /// Starts a peer on the test vectors' network.
-    fn of_the_vectors() -> Self {
+    fn on_vector_network() -> Self {
         let mut peer = Self::start();
         let network = document("vectors/network.json");
         let network: Value = serde_json::from_str(&network).unwrap();
@@ -38,7 +38,7 @@ impl Peer {
 
     /// Starts a peer with the initial state of one side of a test-vector session.
     fn side(row: &Value, side: &str) -> Self {
-        let mut peer = Self::of_the_vectors();
+        let mut peer = Self::on_vector_network();
         for own in row[side]["own"].as_array().unwrap() {
             let bank = u16::try_from(own["bank"].as_u64().unwrap()).unwrap().to_le_bytes();
             let line = format!("own {}{}", HEXLOWER.encode(&bank), text(&own["key"]));
@@ -127,8 +127,8 @@ fn opening(row: &Value, side: &str) -> String {
 
 /// Opens a session and relays messages between two peers until both are idle. Returns each side's
 /// message count and `done` result.
-fn carry(peers: &mut [Peer; 2], openings: [&str; 2]) -> ([usize; 2], [Option<String>; 2]) {
-    let (mut said, mut done) = ([0; 2], [None, None]);
+fn relay_session(peers: &mut [Peer; 2], openings: [&str; 2]) -> ([usize; 2], [Option<String>; 2]) {
+    let (mut sent, mut done) = ([0; 2], [None, None]);
     let mut waiting: VecDeque<(usize, String)> = VecDeque::new();
     // Open the responder first, so that it is ready for the initiator's first message.
     for side in [1, 0] {
@@ -138,7 +138,7 @@ fn carry(peers: &mut [Peer; 2], openings: [&str; 2]) -> ([usize; 2], [Option<Str
     while let Some((side, line)) = waiting.pop_front() {
         match line.split_once(' ').unwrap() {
             ("message", _) => {
-                said[side] += 1;
+                sent[side] += 1;
                 let answer = peers[1 - side].ask(&line);
                 waiting.extend(answer.into_iter().map(|line| (1 - side, line)));
             }
@@ -149,7 +149,7 @@ fn carry(peers: &mut [Peer; 2], openings: [&str; 2]) -> ([usize; 2], [Option<Str
             _ => panic!("{line}"),
         }
     }
-    (said, done)
+    (sent, done)
 }
 
 fn both_in_sync() -> [Option<String>; 2] {
@@ -157,22 +157,22 @@ fn both_in_sync() -> [Option<String>; 2] {
 }
 
 #[test]
-fn two_processes_become_equal_through_pipes() {
+fn two_peers_converge_over_pipes() {
     let sessions = sessions();
     let rows = sessions.iter().filter(|row| row["lost"] == json!([]));
     for row in rows {
         let openings = SIDES.map(|side| opening(row, side));
         let mut peers = SIDES.map(|side| Peer::side(row, side));
-        let (said, done) = carry(&mut peers, [&openings[0], &openings[1]]);
+        let (sent, done) = relay_session(&mut peers, [&openings[0], &openings[1]]);
         assert_eq!(done, both_in_sync(), "{}", row["name"]);
-        assert_eq!(said.iter().sum::<usize>(), row["transcript"].as_array().unwrap().len());
+        assert_eq!(sent.iter().sum::<usize>(), row["transcript"].as_array().unwrap().len());
         let digests = peers.each_mut().map(Peer::digest);
         assert_eq!(digests[0], digests[1]);
         // A second session on the same link needs only one message each way to confirm that the
         // peers are in sync.
         let again = openings[0].replace(" force", "").replace(" differs", "");
-        let (said, done) = carry(&mut peers, [&again, &openings[1]]);
-        assert_eq!((said, done), ([1, 1], both_in_sync()), "{}", row["name"]);
+        let (sent, done) = relay_session(&mut peers, [&again, &openings[1]]);
+        assert_eq!((sent, done), ([1, 1], both_in_sync()), "{}", row["name"]);
         assert_eq!(peers.map(Peer::end), [Some(0); 2]);
     }
 }
@@ -207,7 +207,7 @@ fn replay(row: &Value, side: &str, mut before: impl FnMut(&mut Peer, usize)) {
 }
 
 #[test]
-fn every_session_of_the_vectors_is_replayed_byte_for_byte() {
+fn vector_sessions_replay_byte_for_byte() {
     let sessions = sessions();
     assert!(sessions.len() >= 14);
     for row in &sessions {
@@ -240,7 +240,7 @@ fn bad_lines() -> Vec<(Vec<u8>, &'static str)> {
 }
 
 #[test]
-fn bad_lines_are_answered_and_lose_nothing() {
+fn invalid_lines_return_errors_and_keep_session() {
     let bad = bad_lines();
     let sessions = sessions();
     for side in SIDES {
@@ -257,7 +257,7 @@ fn bad_lines_are_answered_and_lose_nothing() {
 }
 
 #[test]
-fn a_session_that_the_peer_breaks_is_over_and_the_next_one_is_not() {
+fn protocol_error_ends_only_current_session() {
     let sessions = sessions();
     let row = &sessions[0];
     let mut peer = Peer::side(row, SIDES[1]);
@@ -294,17 +294,17 @@ fn a_session_that_the_peer_breaks_is_over_and_the_next_one_is_not() {
 }
 
 #[test]
-fn a_scope_keeps_its_range_and_its_own() {
+fn scoped_peers_store_only_their_range() {
     let sessions = sessions();
     let row = sessions.iter().find(|row| text(&row["name"]).starts_with("large")).unwrap();
     let open = [opening(row, SIDES[0]), opening(row, SIDES[1])];
     let mut full = Peer::side(row, SIDES[0]);
     let mut halves = Vec::new();
     for half in ["scope 1 00", "scope 1 80"] {
-        let mut small = Peer::of_the_vectors();
+        let mut small = Peer::on_vector_network();
         assert_eq!(small.ask(half), [""; 0]);
         let mut peers = [full, small];
-        let (_, done) = carry(&mut peers, [&open[0], &open[1]]);
+        let (_, done) = relay_session(&mut peers, [&open[0], &open[1]]);
         assert_eq!(done, both_in_sync());
         [full, small] = peers;
         halves.push(small.items());
@@ -315,7 +315,7 @@ fn a_scope_keeps_its_range_and_its_own() {
     // The two halves share only the bank's certificate, which every scope stores.
     assert_eq!(halves[0].intersection(&halves[1]).count(), 1);
     // The output of `items` can be loaded into another peer.
-    let mut copy = Peer::of_the_vectors();
+    let mut copy = Peer::on_vector_network();
     whole.iter().for_each(|line| assert_eq!(copy.ask(line), ["taken stored"]));
     assert_eq!(copy.digest(), full.digest());
 }
@@ -323,7 +323,7 @@ fn a_scope_keeps_its_range_and_its_own() {
 /// Replays the transcript in the how-to guide, where `>` marks input lines and `<` marks expected
 /// output.
 #[test]
-fn the_page_shows_what_happens() {
+fn documented_transcript_matches_output() {
     let page = document("internals/how-to/test-another-sync.md");
     let shown = page.split("```").find(|block| block.starts_with("transcript\n")).unwrap();
     let mut peer = Peer::start();

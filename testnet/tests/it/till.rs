@@ -1,14 +1,14 @@
 //! Browser tests of the back office: a duplicate deposit slip, and the clearing files that banks
 //! exchange.
 
-use crate::accessible::Judge;
-use crate::clerks::{Desk, follow};
+use crate::accessible::AxeChecker;
+use crate::clerks::{BackOffice, click_link};
 use hundi_ledger::id::BankNumber;
 use hundi_testnet::harness::browser::{Driver, Window};
 use serde_json::{Value, json};
 
 /// Fills in the deposit form for ₹500 with slip number 118.
-fn pay_in(window: &Window<'_>, account: &str) {
+fn fill_deposit_form(window: &Window<'_>, account: &str) {
     window.run(&format!("location.hash = '#/do/accounts-fund?account={account}'")).unwrap();
     window.sees("Slip number").unwrap();
     window.write("#field-amount_minor", "500").unwrap();
@@ -19,9 +19,9 @@ fn pay_in(window: &Window<'_>, account: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, axe"]
-fn a_slip_that_comes_twice_is_looked_at_again() {
-    let (judge, desk, driver) = (Judge::new(), Desk::open(), Driver::start().unwrap());
-    let (_, account) = desk.person("Asha", 11, 3_600);
+fn duplicate_deposit_slip_needs_confirmation() {
+    let (axe, desk, driver) = (AxeChecker::new(), BackOffice::open(), Driver::start().unwrap());
+    let (_, account) = desk.enrol_customer("Asha", 11, 3_600);
     let balance = || -> Value {
         let shown: Value = desk.client().get(&format!("/v1/accounts/{account}")).unwrap();
         shown["balance_minor"].clone()
@@ -29,12 +29,12 @@ fn a_slip_that_comes_twice_is_looked_at_again() {
     let before = balance().as_u64().unwrap();
     for (login, dark) in [("meera", false), ("ravi", true)] {
         let window = desk.log_in(&driver, login, "reviewer", dark);
-        pay_in(&window, &account);
+        fill_deposit_form(&window, &account);
         if dark {
             // Submitting without ticking the confirmation box deposits nothing.
             window.sees("Slip 118 has already been used").unwrap();
             window.sees("MEERA").unwrap();
-            judge.look(&window, "the same slip");
+            axe.assert_accessible(&window, "the same slip");
             window.press("Deposit ₹500.00").unwrap();
             window.sees("tick the box if this one is separate").unwrap();
             assert_eq!(balance(), before + 50_000);
@@ -51,22 +51,22 @@ fn a_slip_that_comes_twice_is_looked_at_again() {
 
 #[test]
 #[ignore = "browser: needs chromium, axe"]
-fn an_admin_gives_and_takes_the_files_of_banks() {
-    let (judge, desk, driver) = (Judge::new(), Desk::open(), Driver::start().unwrap());
-    let (mut asha, _) = desk.person("Asha", 11, 3_600);
-    let (mut payee, _) = desk.person("Binu", 12, 3_600);
+fn admin_exports_and_imports_clearing_file() {
+    let (axe, desk, driver) = (AxeChecker::new(), BackOffice::open(), Driver::start().unwrap());
+    let (mut asha, _) = desk.enrol_customer("Asha", 11, 3_600);
+    let (mut payee, _) = desk.enrol_customer("Binu", 12, 3_600);
     payee.author.bank = BankNumber(2);
     desk.submit(&[asha.pay(&payee, 1_250).item]);
     let window = desk.log_in(&driver, "meera", "admin", false);
-    follow(&window, "Books");
-    follow(&window, "Other banks");
+    click_link(&window, "Books");
+    click_link(&window, "Other banks");
     window.sees("Lakshmi Bank").unwrap();
-    judge.look(&window, "other banks");
-    follow(&window, "Create clearing file");
+    axe.assert_accessible(&window, "other banks");
+    click_link(&window, "Create clearing file");
     window.write("#field-why", "End of the day").unwrap();
     window.press("Sign file").unwrap();
     window.sees("Download file for bank 2").unwrap();
-    judge.look(&window, "a file that was signed");
+    axe.assert_accessible(&window, "a file that was signed");
 
     // Import the bank's own clearing file, as after a restore. Other banks' files use the same
     // form.
@@ -78,12 +78,12 @@ fn an_admin_gives_and_takes_the_files_of_banks() {
             field.files = files.files;
             field.dispatchEvent(new Event('change', { bubbles: true }));
         })";
-    follow(&window, "Books");
-    follow(&window, "Other banks");
+    click_link(&window, "Books");
+    click_link(&window, "Other banks");
     window.sees("Import clearing file").unwrap();
     window.run(script).unwrap();
     window.sees("No. 1, from bank 1 to bank 2").unwrap();
-    judge.look(&window, "a file that is to be taken");
+    axe.assert_accessible(&window, "a file that is to be taken");
     window.write("#field-why", "Books were restored").unwrap();
     window.press("Import file").unwrap();
     window.sees("Done").unwrap();
@@ -93,5 +93,5 @@ fn an_admin_gives_and_takes_the_files_of_banks() {
     let dark = desk.log_in(&driver, "ravi", "admin", true);
     dark.run("location.hash = '#/do/resume'").unwrap();
     dark.sees("only if no newer journal ever ran").unwrap();
-    judge.look(&dark, "resume");
+    axe.assert_accessible(&dark, "resume");
 }

@@ -1,7 +1,7 @@
 //! Edge cases of the browser wallet, such as paying a CLI device, a cloned phone, full storage, a
 //! wrong clock and an interrupted page load.
 
-use crate::phones::{ask, copied, edit_page_file, keep, paste, pay};
+use crate::phones::{copy_codes, edit_page_file, paste, pay, request_payment, save_screenshot};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Starts a CLI device for the customer Sita, with a funded account and an offline limit.
-fn terminal(bank: &Counter) -> Process {
+fn start_cli_device(bank: &Counter) -> Process {
     let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("sita"));
     let genesis = bank.dir().join("bank/genesis");
     let init = ["init", "--genesis", genesis.to_str().unwrap(), "--bank", "1"];
@@ -40,9 +40,9 @@ fn terminal(bank: &Counter) -> Process {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_terminal_hears_from_the_bank_what_was_paid_online() {
+fn cli_account_shows_online_payment() {
     let bank = Counter::open().unwrap();
-    let _sita = terminal(&bank);
+    let _sita = start_cli_device(&bank);
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let opened = json!({ "name": "Ravi", "currency": "INR" });
     let ravi: Value = bank.client().post("/v1/accounts", &opened).unwrap();
@@ -68,10 +68,10 @@ fn a_terminal_hears_from_the_bank_what_was_paid_online() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_page_and_a_terminal_pay_each_other() {
+fn browser_wallet_and_cli_pay_each_other() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
-    let sita = terminal(&bank);
+    let sita = start_cli_device(&bank);
     let hundi = Binaries::find().unwrap().hundi;
     let command = |args: &[&str]| -> Value {
         let mut args = args.to_vec();
@@ -94,7 +94,7 @@ fn a_page_and_a_terminal_pay_each_other() {
     asha.press("Done").unwrap();
 
     let code = bank.dir().join("code.png");
-    ask(&asha, "40", "mangoes", &code);
+    request_payment(&asha, "40", "mangoes", &code);
     asha.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
     asha.press("Copy it as a link").unwrap();
     asha.sees("Copied").unwrap();
@@ -105,7 +105,7 @@ fn a_page_and_a_terminal_pay_each_other() {
 }
 
 /// Clones a phone by copying its wallet's storage files into another browser.
-fn steal(from: &Window<'_>, to: &Window<'_>) {
+fn clone_wallet(from: &Window<'_>, to: &Window<'_>) {
     const READ: &str = "return navigator.storage.getDirectory().then((folder) =>
         Promise.all(['device.0', 'device.1'].map(async (name) => {
             const file = await (await folder.getFileHandle(name)).getFile();
@@ -130,23 +130,23 @@ fn steal(from: &Window<'_>, to: &Window<'_>) {
 /// Two copies of one phone spend the same money at two offline shops.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
+fn double_spend_warns_payee_and_freezes_both_clones() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let shops =
         ["Ravi's Tea", "Sita's Cloth"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
     let copy = driver.open(PHONE, true).unwrap();
-    steal(&asha, &copy);
+    clone_wallet(&asha, &copy);
     copy.sees("₹1,000 until").unwrap();
     bank.close().unwrap();
     let code = bank.dir().join("code.png");
     for (shop, payer) in shops.iter().zip([&asha, &copy]) {
-        ask(shop, "400", "", &code);
+        request_payment(shop, "400", "", &code);
         pay(payer, &code, "Pay ₹400");
         payer.sees("Do not pay again").unwrap();
         shop.press("Scan their screen").unwrap();
-        paste(shop, &copied(payer));
+        paste(shop, &copy_codes(payer));
         shop.sees("Checked on this device").unwrap();
     }
     bank.reopen().unwrap();
@@ -161,25 +161,25 @@ fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
         Ok(cheated.is_some())
     };
     shops[0].until(&mut look, "one shop is paid, and one waits").unwrap();
-    keep(&shops[cheated.unwrap()], "cheated");
+    save_screenshot(&shops[cheated.unwrap()], "cheated");
     for payer in [&asha, &copy] {
         payer.press("Done").unwrap();
         payer.sees("This phone is stopped").unwrap();
     }
-    keep(&copy, "stopped-dark");
+    save_screenshot(&copy, "stopped-dark");
     let cases: Value = bank.client().get("/v1/cases").unwrap();
     assert_eq!(cases["cases"].as_array().unwrap().len(), 1);
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_full_memory_is_said_and_nothing_is_lost() {
+fn full_storage_is_reported_and_payment_can_be_retried() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code: &Path = &bank.dir().join("code.png");
-    ask(&ravi, "40", "chai", code);
+    request_payment(&ravi, "40", "chai", code);
     let origin = asha.run("return location.origin").unwrap();
     let quota = |bytes: Option<u64>| {
         let mut parts = json!({ "origin": origin });
@@ -195,7 +195,7 @@ fn a_full_memory_is_said_and_nothing_is_lost() {
     asha.sees("₹1,000 until").unwrap();
     pay(&asha, code, "Pay ₹40");
     asha.sees("This phone's memory is full").unwrap();
-    keep(&asha, "full");
+    save_screenshot(&asha, "full");
     quota(None);
     asha.press("Open it again").unwrap();
     asha.sees("₹1,000 until").unwrap();
@@ -205,14 +205,14 @@ fn a_full_memory_is_said_and_nothing_is_lost() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn shop_with_full_storage_sells_and_is_told_that_no_payment_is_lost() {
+fn shop_with_full_storage_loses_no_payment() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code: &Path = &bank.dir().join("code.png");
     let fill = "for (let size = 1 << 22, at = 0; size > 0; at++) \
         try { localStorage.setItem(at, 'x'.repeat(size)); } catch { size >>= 1; }";
     ravi.run(fill).unwrap();
-    ask(&ravi, "40", "chai", code);
+    request_payment(&ravi, "40", "chai", code);
     ravi.press("Cancel").unwrap();
     pay(&asha, code, "Pay ₹40");
     ravi.sees("Asha has paid ₹40 for a sale that you cancelled").unwrap();
@@ -220,21 +220,21 @@ fn shop_with_full_storage_sells_and_is_told_that_no_payment_is_lost() {
     asha.press("Done").unwrap();
 
     ravi.run("Object.keys(localStorage).filter((it) => /^\\d/.test(it)).forEach((it) => localStorage.removeItem(it))").unwrap();
-    ask(&ravi, "27", "chai", code);
+    request_payment(&ravi, "27", "chai", code);
     let origin = ravi.run("return location.origin").unwrap();
     let quota = |parts: Value| ravi.command("Storage.overrideQuotaForOrigin", &parts).unwrap();
     quota(json!({ "origin": origin, "quotaSize": 1 }));
     ravi.reload().unwrap();
     pay(&asha, code, "Pay ₹27");
     ravi.sees("do not ask them to pay again").unwrap();
-    keep(&ravi, "full-shop");
+    save_screenshot(&ravi, "full-shop");
     quota(json!({ "origin": origin }));
     ravi.press("Open it again").unwrap();
     ravi.sees("₹27 from Asha").unwrap();
 }
 
 /// Saves a screenshot of Ravi's reusable printed QR code, and returns its path.
-fn wall(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
+fn capture_wall_code(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
     ravi.press("Get paid").unwrap();
     ravi.press("Make a code for the wall").unwrap();
     ravi.sees("Scan, type the amount, pay").unwrap();
@@ -249,12 +249,12 @@ fn wall(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
 /// printed code again.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
+fn wall_code_retry_pays_once() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
-    let code = wall(&bank, &ravi);
+    let code = capture_wall_code(&bank, &ravi);
     bank.close().unwrap();
     let scan = || {
         asha.press("Pay somebody").unwrap();
@@ -267,13 +267,13 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
     scan();
     asha.sees("You have already sent ₹30 to Ravi's Tea").unwrap();
     asha.press("Show that code again").unwrap();
-    let paid = copied(&asha);
+    let paid = copy_codes(&asha);
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &paid);
     ravi.sees("₹30").unwrap();
     // The payer can scan the shop's receipt from the "Pay somebody" screen, and more than once.
     ravi.press("Show them a receipt").unwrap();
-    let receipt = copied(&ravi);
+    let receipt = copy_codes(&ravi);
     asha.press("Done").unwrap();
     for _ in 0..2 {
         asha.press("Pay somebody").unwrap();
@@ -282,7 +282,7 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
         asha.press("Done").unwrap();
     }
     // Scanning one's own payment request is refused.
-    ask(&asha, "5", "", &code);
+    request_payment(&asha, "5", "", &code);
     asha.press("Cancel").unwrap();
     scan();
     asha.sees("This is your own code").unwrap();
@@ -292,7 +292,7 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
 /// offset.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_clock_that_is_wrong_is_allowed_for() {
+fn clock_skew_is_compensated_and_shown() {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
@@ -306,7 +306,7 @@ fn a_clock_that_is_wrong_is_allowed_for() {
     let [ravi, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code = bank.dir().join("code.png");
-    ask(&ravi, "40", "chai", &code);
+    request_payment(&ravi, "40", "chai", &code);
     pay(&asha, &code, "Pay ₹40");
     ravi.sees("from Asha").unwrap();
     asha.sees("●●●").unwrap();
@@ -318,7 +318,7 @@ fn a_clock_that_is_wrong_is_allowed_for() {
 /// The link to the bank survives the clock jump, so there is no reconnection to correct the clock.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn clock_that_jumps_during_a_short_outage_is_corrected_afterwards() {
+fn clock_jump_during_outage_is_corrected() {
     let (mut bank, page) = (Counter::open().unwrap(), tempfile::tempdir().unwrap());
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
     let jump = "const [right, reach] = [Date.now, fetch], test = new BroadcastChannel('test');
@@ -340,7 +340,7 @@ fn clock_that_jumps_during_a_short_outage_is_corrected_afterwards() {
 /// only by their owner.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn people_are_kept_for_their_owner_alone() {
+fn saved_contacts_are_validated_limited_and_authenticated() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
@@ -372,12 +372,12 @@ fn people_are_kept_for_their_owner_alone() {
 /// buttons.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn an_answer_moves_nothing_under_a_finger() {
+fn settlement_update_does_not_shift_layout() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
-    let wall = wall(&bank, &ravi);
+    let wall = capture_wall_code(&bank, &ravi);
     let scan = || {
         asha.press("Pay somebody").unwrap();
         asha.write("input[type=file]", wall.to_str().unwrap()).unwrap();
@@ -405,14 +405,14 @@ fn an_answer_moves_nothing_under_a_finger() {
     asha.sees("You have already sent ₹20 to Ravi's Tea").unwrap();
     bank.reopen().unwrap();
     asha.sees("and they have it now").unwrap();
-    keep(&asha, "missed-arrived");
+    save_screenshot(&asha, "missed-arrived");
     asha.press("Look at the payment").unwrap();
     asha.sees("●●●").unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_page_that_is_cut_off_says_so_and_keeps_its_invitation() {
+fn interrupted_load_shows_error_and_keeps_invitation() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let invitation = json!({ "name": "Asha", "limit_minor": 100_000, "fund_minor": 100_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
@@ -425,7 +425,7 @@ fn a_page_that_is_cut_off_says_so_and_keeps_its_invitation() {
     asha.go(invited["url"].as_str().unwrap()).unwrap();
     for next in [&["*/en.json"][..], &[]] {
         asha.sees("load the page again").unwrap();
-        keep(&asha, "cut-off");
+        save_screenshot(&asha, "cut-off");
         lose(next).unwrap();
         asha.reload().unwrap();
     }

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn an_allowed_tree_is_clean() {
+    fn allowed_dependencies_pass() {
         let allowed = from_document(TABLE).unwrap();
         let existing = metadata(
             r#"{"name":"a","kind":"dev"},{"name":"serde","kind":null}"#,
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn an_arrow_that_is_not_in_the_table_is_found() {
+    fn unlisted_dependency_is_reported() {
         let allowed = from_document(TABLE).unwrap();
         let existing = metadata(r#"{"name":"b","kind":null}"#, r#"{"name":"c","kind":"build"}"#);
         let findings = crate::report(check(&existing, &allowed));
@@ -153,14 +153,14 @@ mod tests {
     }
 
     #[test]
-    fn an_arrow_of_tests_is_found_unless_listed() {
+    fn unlisted_dev_dependency_is_reported() {
         let allowed = from_document(TABLE).unwrap();
         let existing = metadata(r#"{"name":"c","kind":"dev"}"#, "");
         assert!(crate::report(check(&existing, &allowed)).contains("tests of a import c"));
     }
 
     #[test]
-    fn rows_and_crates_must_match() {
+    fn missing_and_stale_rows_are_reported() {
         let allowed = from_document(TABLE).unwrap();
         assert!(!allowed.contains_key("z"), "the table ends with its section");
         let mut existing = metadata("", "");
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_is_an_error() {
+    fn missing_table_or_metadata_is_error() {
         assert_eq!(from_document("# nothing"), Err(ParseError::NoTable));
         assert_eq!(from_metadata("{}"), Err(ParseError::NotMetadata));
     }

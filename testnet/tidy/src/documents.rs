@@ -258,7 +258,7 @@ mod tests {
     use crate::report;
 
     #[test]
-    fn links_that_lead_nowhere_are_found() {
+    fn broken_links_are_reported() {
         let tree = Tree::of(&[
             (
                 "docs/a.md",
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_exist_exactly_where_they_should() {
+    fn missing_and_already_existing_paths_are_reported() {
         let tree = Tree::of(&[
             (
                 INVARIANTS_PAGE,
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_that_only_a_comment_knows_is_found() {
+    fn missing_document_in_comment_is_reported() {
         let tree = Tree::of(&[
             ("docs/a.md", ""),
             ("b/src/c.rs", "//! See docs/a.md. Not `docs/gone.md`.\nlet d = \"(docs/a.md)\";"),
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_that_nobody_links_is_found() {
+    fn unlinked_document_is_reported() {
         let tree = Tree::of(&[
             ("README.md", "[a](docs/a.md)"),
             ("docs/a.md", "[b](b.md#top)"),
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invariant_names_a_test_that_exists() {
+    fn invariant_without_existing_test_is_reported() {
         let source = "#[test]\n#[should_panic]\nfn holds() {}\nfn no_test() {}\n\
                       proptest! {\n    #[test]\n    fn law(a in 0..1) {}\n}\n// fn in_words\n";
         let document = "## Invariants\n\n- one (test: `a/b.rs::holds`)\n- two, which goes\n  \
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vector_file_that_nobody_describes_is_found() {
+    fn undocumented_vector_file_is_reported() {
         let tree = Tree::of(&[
             ("docs/vectors/keys.json", ""),
             ("docs/vectors/lost.json", ""),

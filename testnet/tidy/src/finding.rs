@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_is_sorted_by_place() {
+    fn report_is_sorted_by_location() {
         let findings = vec![
             Finding::new("b.rs", 2, "two"),
             Finding::new("a.rs", 0, "whole"),

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn imports_against_the_order_are_found() {
+    fn imports_from_higher_layer_are_reported() {
         for (module, code, findings) in [
             ("http/admin", "use axum::Router; use crate::service::accounts;", 0),
             ("bank/task", "use axum::{Router, http::Uri};", 1),

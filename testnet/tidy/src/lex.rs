@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comments_and_literals_are_blanked_and_lines_kept() {
+    fn blanking_removes_comments_and_literals_but_keeps_lines() {
         let source = "let a = \"f64 \\\" f64\"; // f64\n/* f64 /* f64 */ f64 */ let b = 'f';\n\
                       let c = r#\"f64 \" f64\"#; let d: &'static str = br\"f64\"; let e = b'\\'';";
         let blanked = code(source);
@@ -190,13 +190,13 @@ mod tests {
     }
 
     #[test]
-    fn words_with_the_letters_of_a_raw_string_stay() {
+    fn identifiers_are_not_mistaken_for_raw_strings() {
         assert_eq!(code("for x in var\"f64\" {}").trim_end(), "for x in var      {}");
         assert_eq!(code("fn crash() { break r; }"), "fn crash() { break r; }");
     }
 
     #[test]
-    fn what_is_under_cfg_test_is_blanked_and_nothing_else() {
+    fn only_cfg_test_items_are_blanked() {
         let source = "fn a() {}\n#[cfg(test)]\nuse b::{c, d};\nfn e() {}\n#[cfg(test)]\n\
                       #[allow(x)]\nmod tests {\n fn f() { g() }\n}\nfn h() {}\n\
                       #[cfg(test)]\nmod tests;\nfn i() {}";
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_tests_leaves_nothing() {
+    fn cfg_test_file_is_fully_blanked() {
         assert_eq!(production("#![cfg(test)]\nfn a() {}").trim(), "");
     }
 }

@@ -155,14 +155,14 @@ mod tests {
     }
 
     #[test]
-    fn a_crate_that_inherits_everything_is_clean() {
+    fn fully_inheriting_crate_passes() {
         let dependencies = "[dependencies]\nserde.workspace = true\n[dev-dependencies]\n\
                             hundi-a = { workspace = true, features = [\"x\"] }\n";
         assert_eq!(findings(dependencies), "");
     }
 
     #[test]
-    fn a_version_of_its_own_is_found() {
+    fn crate_local_dependency_version_is_reported() {
         let used = "[dev-dependencies]\nserde.workspace = true\nhundi-a.workspace = true\n";
         for own in ["serde = \"1\"", "serde = { version = \"1\" }", "serde.workspace = false"] {
             let found = findings(&format!("{used}[dependencies]\n{own}\n"));
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_feature_that_only_tests_have_is_found() {
+    fn test_only_feature_is_reported() {
         let found = |a: &str, testnet: &str| {
             report(check_one_build(&Tree::of(&[
                 ("Cargo.toml", "[workspace.dependencies]\nb = { features = [\"x\"] }\n"),
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_inheritance_is_found() {
+    fn missing_workspace_inheritance_is_reported() {
         let found = report(check(&Tree::of(&[
             ("Cargo.toml", "[workspace]"),
             ("a/Cargo.toml", "[package]\nedition = \"2021\"\n"),
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_nobody_uses_is_found() {
+    fn unused_workspace_dependency_is_reported() {
         let found = findings("[dependencies]\nserde.workspace = true\n");
         assert!(found.contains("Cargo.toml:4: no crate uses hundi-a"), "{found}");
     }

@@ -20,10 +20,11 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     for (rule, text) in &texts {
         let methods = ["    fn ", "pub(crate) fn "].into_iter();
         let methods = methods.flat_map(|begin| text.split(begin).skip(1));
-        homes.extend(methods.map(|rest| (name(rest), *rule)));
+        homes.extend(methods.map(|rest| (leading_identifier(rest), *rule)));
     }
     let called = |rule: &str, text: &str| -> BTreeSet<&str> {
-        let calls = text.split("self.").skip(1).filter_map(|rest| homes.get(name(rest)));
+        let calls =
+            text.split("self.").skip(1).filter_map(|rest| homes.get(leading_identifier(rest)));
         calls.copied().filter(|other| *other != rule).collect()
     };
     let calls: BTreeMap<&str, BTreeSet<&str>> =
@@ -33,7 +34,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     circles.map(|rule| Finding::new(&format!("{RULES}{rule}.rs"), 0, what)).collect()
 }
 
-fn name(rest: &str) -> &str {
+fn leading_identifier(rest: &str) -> &str {
     let end = rest.find(|letter: char| !letter.is_alphanumeric() && letter != '_');
     &rest[..end.unwrap_or(rest.len())]
 }
@@ -57,7 +58,7 @@ mod tests {
     use crate::report;
 
     #[test]
-    fn a_rule_that_calls_itself_by_way_of_another_is_found() {
+    fn call_cycle_between_rules_is_reported() {
         let of = |a: &str, b: &str, c: &str| {
             let [a, b, c] = [("loss", a), ("loss/review", b), ("refund", c)].map(|(rule, text)| {
                 (format!("{RULES}{rule}.rs"), format!("impl Work<'_> {{\n    {text}\n}}\n"))

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn deciding_crates_may_use_std_and_floats_in_tests_only() {
+    fn std_and_floats_outside_tests_are_reported() {
         let clean = "//! f64 and std\nuse core::fmt;\n#[cfg(test)]\nmod tests { use std::fs; }";
         assert_eq!(deciding(clean), "");
         assert!(deciding("//! a\nuse std::fs;").contains("a.rs:2: a deciding crate names std"));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deciding_crate_without_the_attribute_is_found() {
+    fn missing_no_std_attribute_is_reported() {
         let found = report(check_deciding(&Tree::of(&[
             ("ledger/src/lib.rs", "//! #![no_std] in words only"),
             ("node/engine/src/lib.rs", "#![no_std]"),
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_bypasses_its_module_is_found() {
+    fn call_bypassing_wrapper_is_reported() {
         let call = "//! a\nfn a() { SystemTime::now() }";
         let paths = [
             "settlement-gateway/src/a.rs",
@@ -173,13 +173,13 @@ mod tests {
     }
 
     #[test]
-    fn a_file_says_first_what_it_owns() {
+    fn missing_module_doc_is_reported() {
         let found = report(check_layout(&Tree::of(&[("a/src/b.rs", "use c;\n//! late")])));
         assert!(found.contains("a/src/b.rs:1: say"), "{found}");
     }
 
     #[test]
-    fn mod_rs_and_second_test_binaries_are_found() {
+    fn mod_rs_and_extra_test_binary_are_reported() {
         let found = report(check_layout(&Tree::of(&[
             ("a/src/b/mod.rs", "//! b"),
             ("a/tests/c.rs", "//! c"),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_file_is_found_and_a_listed_one_may_not_grow() {
+    fn overlong_files_and_stale_exemptions_are_reported() {
         let long = format!("//! a\n{}", "\n".repeat(LINES_MAX));
         let tree = Tree::of(&[("a/src/a.rs", &long), ("a/src/b.rs", "//! short")]);
         assert!(report(check_layout_with(&tree, &[])).contains("701 lines, 700 at most"));

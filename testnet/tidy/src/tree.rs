@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_of_a_path_are_there_too() {
+    fn tree_includes_parent_folders() {
         let tree = Tree::of(&[("a/b/c.rs", "//! c"), ("README.md", "")]);
         assert!(tree.has("a/b"));
         assert!(tree.has("a/b/c.rs"));
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_root_is_an_error() {
+    fn missing_root_is_error() {
         assert!(Tree::read(Path::new("/nowhere/at/all")).is_err());
     }
 }

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_of_unfinished_work_are_found_everywhere() {
+    fn unfinished_markers_are_reported_in_any_file() {
         for mark in UNFINISHED {
             assert!(unfinished(&format!("//! a\n// {mark}: later")).contains("a.rs:2:"), "{mark}");
             let tree = Tree::of(&[("README.md", mark)]);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn code_left_behind_is_found_in_code_only() {
+    fn placeholder_macros_are_reported_outside_comments() {
         for (left, _) in LEFT_BEHIND {
             assert!(unfinished(&format!("fn a() {{ {left} }}")).contains(left), "{left}");
             assert_eq!(unfinished(&format!("// {left}")), "", "{left} in a comment");
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_without_a_bound_is_found() {
+    fn queue_without_capacity_limit_is_reported() {
         for code in ["mpsc::unbounded_channel()", "UnboundedSender", "flume::unbounded()"] {
             assert!(unfinished(&format!("fn a() {{ {code} }}")).contains("bound it"), "{code}");
         }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_with_a_wrong_word_is_found() {
+    fn banned_word_in_name_is_reported() {
         let found = |text| report(check_vocabulary(&Tree::of(&[("a.rs", text)])));
         assert!(found("struct WarrantStore;").contains("our word is proof"));
         assert!(found("fn read_backlink() {}").contains("our word is previous"));

@@ -73,8 +73,8 @@ impl<'n> Cluster<'n> {
         let store = database.create_store(roles.primary)?;
         let gateways = Gateways::start(network, dir, &store)?;
         let api = Api::new(network);
-        let shop = customers::open(&gateways, &api, 0)?;
-        let payers = (1..=payers).map(|number| customers::open(&gateways, &api, number));
+        let shop = customers::create_customer(&gateways, &api, 0)?;
+        let payers = (1..=payers).map(|number| customers::create_customer(&gateways, &api, number));
         let payers = payers.collect::<Result<_>>()?;
         Ok(Self { gateways, database, network, api, shop, payers })
     }

@@ -93,9 +93,9 @@ impl Command {
             return lacks(&anyhow::Error::from(error).context("cannot wait for signals"));
         }
         match self {
-            Self::Try { no_browser } => try_out(!no_browser),
-            Self::Page { dir, quick } => make_page(dir, quick),
-            Self::Postgres { command } => beside_postgres(&command),
+            Self::Try { no_browser } => run_playground(!no_browser),
+            Self::Page { dir, quick } => build_web_wallet(dir, quick),
+            Self::Postgres { command } => run_with_postgres(&command),
             Self::Demo(args) => demo(args),
             Self::Cluster(args) => cluster::run(&args).unwrap_or_else(|error| lacks(&error)),
         }
@@ -103,7 +103,7 @@ impl Command {
 }
 
 /// Serves the playground until interrupted.
-fn try_out(in_browser: bool) -> ExitCode {
+fn run_playground(in_browser: bool) -> ExitCode {
     let runtime = hundi_node::runtime::start();
     let served = runtime.context("cannot start the runtime").and_then(|runtime| {
         runtime.block_on(async {
@@ -131,7 +131,7 @@ async fn interrupted() {
     }
 }
 
-fn make_page(dir: Option<PathBuf>, quick: bool) -> ExitCode {
+fn build_web_wallet(dir: Option<PathBuf>, quick: bool) -> ExitCode {
     let make = if quick { page::make_quickly } else { page::make };
     let dir = dir.map_or_else(|| paths::page().map_err(anyhow::Error::from), Ok);
     match dir.and_then(|dir| make(&dir).map(|()| dir)) {
@@ -147,7 +147,7 @@ fn make_page(dir: Option<PathBuf>, quick: bool) -> ExitCode {
 }
 
 /// Runs `command` with a temporary PostgreSQL server, and returns the command's exit code.
-fn beside_postgres(command: &[OsString]) -> ExitCode {
+fn run_with_postgres(command: &[OsString]) -> ExitCode {
     let run = || -> anyhow::Result<u8> {
         let server = Server::start(None)?;
         let mut program = std::process::Command::new(&command[0]);
@@ -222,7 +222,7 @@ mod tests {
     use crate::town::paths::known_by;
 
     #[test]
-    fn each_command_is_known_to_be_ours() {
+    fn launcher_routes_every_subcommand_to_this_binary() {
         let all = Command::augment_subcommands(clap::Command::new("hundi-testnet"));
         let names: Vec<_> = all.get_subcommands().map(clap::Command::get_name).collect();
         assert!(names.contains(&"try"), "{names:?}");

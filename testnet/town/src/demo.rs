@@ -15,7 +15,7 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use crate::town::world::{CURRENCY, World};
 use anyhow::{Context, Result};
-use facts::{Facts, how_to_talk};
+use facts::{DemoResults, detach_with_instructions};
 use script::Script;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -50,19 +50,19 @@ pub struct Demo {
 pub fn run(options: &Options) -> Result<Demo> {
     let progress = Progress::new(Instant::now());
     let binaries = Binaries::find()?;
-    let (dir, temporary) = directory(options.dir.as_deref())?;
+    let (dir, temporary) = prepare_dir(options.dir.as_deref())?;
     let script = Script::new(options.seed, options.villagers);
     progress.say(&format!("seed {}; files in {}", options.seed, dir.display()));
-    let mut facts = Facts::default();
+    let mut facts = DemoResults::default();
     let mut expectations = Expectations::default();
     let names = phases::names(&script);
     progress.say(&format!("starting a gateway and {} devices", names.len()));
     let started = World::start(&dir, binaries, &names);
-    let mut world = started.inspect_err(|_| remove(temporary.as_deref()))?;
+    let mut world = started.inspect_err(|_| remove_temporary(temporary.as_deref()))?;
     let ended = phases::run(&mut world, &script, &mut facts, &mut expectations, &progress);
     if let Err(interrupted) = check_interrupted() {
         drop(world);
-        remove(temporary.as_deref());
+        remove_temporary(temporary.as_deref());
         return Err(interrupted);
     }
     if let Err(error) = ended
@@ -72,13 +72,13 @@ pub fn run(options: &Options) -> Result<Demo> {
         expectations.note(name, "no error".to_owned(), format!("{error:#}"), false);
     }
     let report = facts.report(options.seed, &script, expectations, progress.elapsed_ms());
-    let afterwards = afterwards(options, world, &dir, temporary.as_deref(), report.held());
+    let afterwards = finish_run(options, world, &dir, temporary.as_deref(), report.held());
     Ok(Demo { report, afterwards })
 }
 
 /// Creates the demo's directory. Returns its path, and a second copy of the path if the directory
 /// is temporary and should be removed afterwards.
-fn directory(given: Option<&Path>) -> Result<(PathBuf, Option<PathBuf>)> {
+fn prepare_dir(given: Option<&Path>) -> Result<(PathBuf, Option<PathBuf>)> {
     let Some(dir) = given else {
         let made = tempfile::Builder::new().prefix("hundi-demo-").tempdir();
         let dir = made.context("cannot create a temporary directory")?.keep();
@@ -93,7 +93,7 @@ fn directory(given: Option<&Path>) -> Result<(PathBuf, Option<PathBuf>)> {
     Ok((dir, None))
 }
 
-fn remove(temporary: Option<&Path>) {
+fn remove_temporary(temporary: Option<&Path>) {
     if let Some(dir) = temporary
         && let Err(error) = std::fs::remove_dir_all(dir)
     {
@@ -103,19 +103,19 @@ fn remove(temporary: Option<&Path>) {
 
 /// Stops the cluster unless `--keep` is set, and removes the temporary directory after a successful
 /// run. Returns the closing message for the user.
-fn afterwards(
+fn finish_run(
     options: &Options,
     world: World,
     dir: &Path,
     temporary: Option<&Path>,
-    held: bool,
+    passed: bool,
 ) -> String {
     if options.keep {
-        return how_to_talk(world, dir);
+        return detach_with_instructions(world, dir);
     }
     drop(world);
-    if held {
-        remove(temporary);
+    if passed {
+        remove_temporary(temporary);
         return String::new();
     }
     format!("The logs and stores of this run are in {}\n", dir.display())

@@ -16,16 +16,16 @@ use std::process::{Command, Stdio};
 /// The Rust compilation target for browsers.
 pub const TARGET: &str = "wasm32-unknown-unknown";
 /// Minimum size of a file that is worth precompressing, in bytes.
-const PACKED_BYTES_MIN: usize = 256;
+const COMPRESS_BYTES_MIN: usize = 256;
 
 /// Browser-specific assets, which extend or override the shared wallet's.
-static OWN: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/../../node/browser/page"));
+static BROWSER_ASSETS: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/../../node/browser/page"));
 /// The packages to compile to WebAssembly, with their output paths.
 const MODULES: [(&str, &str); 2] =
     [("hundi-browser", "hundi.wasm"), ("hundi-groups", "groups/groups.wasm")];
 /// Cargo setting that selects the custom `getrandom` backend in `node/groups/src/exports.rs`.
 /// Automerge needs randomness, and a WebAssembly module has no built-in source.
-const RANDOMNESS: &str =
+const GETRANDOM_CONFIG: &str =
     r#"target.wasm32-unknown-unknown.rustflags=['--cfg', 'getrandom_backend="custom"']"#;
 
 /// LLVM options that shrink the compressed engine by about a tenth, because calls compress better
@@ -70,12 +70,14 @@ fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
         let code = fs::read(&code).with_context(|| format!("cannot read {}", code.display()))?;
         write(&fresh.join(name), &code, level)?;
     }
-    let files =
-        [(&WALLET, ""), (&OWN, ""), (&GROUPS, "groups/")].into_iter().flat_map(|(page, folder)| {
+    let files = [(&WALLET, ""), (&BROWSER_ASSETS, ""), (&GROUPS, "groups/")].into_iter().flat_map(
+        |(page, folder)| {
             page.files().into_iter().map(move |(name, bytes)| (format!("{folder}{name}"), bytes))
-        });
+        },
+    );
     for (name, bytes) in files {
-        let script = str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(bare);
+        let script =
+            str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(strip_comments);
         write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes), level)?;
     }
     // Move the finished build into place, so that readers never see a mix of old and new files.
@@ -87,7 +89,7 @@ fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
 
 /// Strips indentation and comment lines from JavaScript, which saves a fifth of its download size.
 /// Preserves line numbers and licence comments (`/*!`).
-fn bare(script: &str) -> String {
+fn strip_comments(script: &str) -> String {
     let mut is_inside = false;
     let line = |line: &str| {
         let mut code = line.trim_start();
@@ -108,7 +110,7 @@ fn write(path: &Path, bytes: &[u8], level: Compression) -> Result<()> {
     }
     fs::write(path, bytes).with_context(failed)?;
     let packed = path.with_added_extension("gz");
-    if bytes.len() < PACKED_BYTES_MIN || path.ends_with("keeper.js") {
+    if bytes.len() < COMPRESS_BYTES_MIN || path.ends_with("keeper.js") {
         return Ok(());
     }
     if level == Compression::best() {
@@ -133,7 +135,7 @@ fn size_options() -> impl Iterator<Item = String> {
 fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(&cargo);
-    command.args(["rustc", "--profile", profile, "--target", TARGET, "--config", RANDOMNESS]);
+    command.args(["rustc", "--profile", profile, "--target", TARGET, "--config", GETRANDOM_CONFIG]);
     command.args(["--package", package, "--lib"]);
     command
         .arg("--manifest-path")
@@ -158,18 +160,18 @@ fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
 
 #[cfg(test)]
 mod tests {
-    use super::{GROUPS, WALLET, bare};
+    use super::{GROUPS, WALLET, strip_comments};
     use hundi_node::pages::Words;
 
     #[test]
-    fn groups_have_all_their_words_in_every_language_of_the_wallet() {
+    fn groups_translations_cover_all_wallet_languages() {
         let languages = GROUPS.languages();
         assert!(languages.iter().map(|it| it.0).eq(WALLET.languages().iter().map(|it| it.0)));
         assert!(languages.iter().all(|(_, words)| words.keys().eq(languages[0].1.keys())));
     }
 
     #[test]
-    fn features_have_all_their_words_in_every_language_of_the_wallet() {
+    fn feature_translations_cover_all_wallet_languages() {
         let files = WALLET.files();
         let keys = |name: String| {
             Vec::from_iter(
@@ -187,8 +189,8 @@ mod tests {
     }
 
     #[test]
-    fn a_script_loses_its_comments_and_no_code() {
+    fn strip_comments_keeps_code_and_licences() {
         let script = "/*! MIT */\n// a\n  /**\n   * b\n   */\n  go(\"//x\"); // c\n/* d */ stay();";
-        assert_eq!(bare(script), "/*! MIT */\n\n\n\n\ngo(\"//x\"); // c\n stay();\n");
+        assert_eq!(strip_comments(script), "/*! MIT */\n\n\n\n\ngo(\"//x\"); // c\n stay();\n");
     }
 }

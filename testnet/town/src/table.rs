@@ -35,7 +35,7 @@ const HILL: Place = Place::At("hill");
 
 /// Content security policy: same-origin resources only, plus wallet frames from the loopback
 /// address.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
     frame-src http://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// A running playground.
@@ -43,7 +43,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; c
 pub struct Table {
     listener: TcpListener,
     address: SocketAddr,
-    laid: Arc<Mutex<PlaygroundState>>,
+    state: Arc<Mutex<PlaygroundState>>,
     _dir: TempDir,
 }
 
@@ -69,7 +69,7 @@ enum CourierLocation {
 }
 
 /// Converts a phone's index in the UI to a device index, skipping the village hub.
-fn device(phone: usize) -> usize {
+fn device_index(phone: usize) -> usize {
     phone.saturating_add(usize::from(phone >= BOX))
 }
 
@@ -83,9 +83,9 @@ impl Table {
         let address = listener.local_addr()?;
         let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
         let root = dir.path().to_owned();
-        let laid =
+        let state =
             tokio::task::spawn_blocking(move || PlaygroundState::start(&root, address)).await??;
-        Ok(Self { listener, address, laid: Arc::new(Mutex::new(laid)), _dir: dir })
+        Ok(Self { listener, address, state: Arc::new(Mutex::new(state)), _dir: dir })
     }
 
     /// Returns the URL of the playground's UI.
@@ -100,8 +100,10 @@ impl Table {
     pub async fn serve(self) -> Result<()> {
         let file = |kind: &'static str, text: &'static str| {
             get(move || async move {
-                let headers =
-                    [(header::CONTENT_TYPE, kind), (header::CONTENT_SECURITY_POLICY, POLICY)];
+                let headers = [
+                    (header::CONTENT_TYPE, kind),
+                    (header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY),
+                ];
                 (headers, text)
             })
         };
@@ -109,29 +111,38 @@ impl Table {
             .route("/", file("text/html; charset=utf-8", include_str!("../page/table.html")))
             .route("/table.css", file("text/css", include_str!("../page/table.css")))
             .route("/table.js", file("text/javascript", include_str!("../page/table.js")))
-            .route("/state", get(|laid| act(laid, PlaygroundAction::Look)))
+            .route("/state", get(|state| handle_action(state, PlaygroundAction::GetState)))
             .route(
                 "/open",
-                post(|laid, Json(PhoneSelector { phone })| {
-                    act(laid, PlaygroundAction::Open(device(phone)))
+                post(|state, Json(PhoneSelector { phone })| {
+                    handle_action(state, PlaygroundAction::Open(device_index(phone)))
                 }),
             )
             .route(
                 "/copy",
-                post(|laid, Json(PhoneSelector { phone })| {
-                    act(laid, PlaygroundAction::Copy(device(phone)))
+                post(|state, Json(PhoneSelector { phone })| {
+                    handle_action(state, PlaygroundAction::Copy(device_index(phone)))
                 }),
             )
             .route(
                 "/phone",
-                post(|laid, Json(it): Json<Phone>| {
-                    act(laid, PlaygroundAction::Phone(device(it.phone), it.on))
+                post(|state, Json(it): Json<Phone>| {
+                    handle_action(state, PlaygroundAction::Phone(device_index(it.phone), it.on))
                 }),
             )
-            .route("/bank", post(|laid, Json(Switch { on })| act(laid, PlaygroundAction::Bank(on))))
-            .route("/road", post(|laid, Json(Switch { on })| act(laid, PlaygroundAction::Road(on))))
-            .route("/courier", post(|laid, Json(at)| act(laid, PlaygroundAction::Courier(at))))
-            .with_state(Arc::clone(&self.laid));
+            .route(
+                "/bank",
+                post(|state, Json(Switch { on })| handle_action(state, PlaygroundAction::Bank(on))),
+            )
+            .route(
+                "/road",
+                post(|state, Json(Switch { on })| handle_action(state, PlaygroundAction::Road(on))),
+            )
+            .route(
+                "/courier",
+                post(|state, Json(at)| handle_action(state, PlaygroundAction::Courier(at))),
+            )
+            .with_state(Arc::clone(&self.state));
         axum::serve(self.listener, routes).await.context("the playground server stopped")
     }
 }
@@ -170,7 +181,7 @@ struct Switch {
 
 /// A user action in the playground.
 enum PlaygroundAction {
-    Look,
+    GetState,
     Open(usize),
     Copy(usize),
     Phone(usize, bool),
@@ -179,9 +190,12 @@ enum PlaygroundAction {
     Courier(CourierLocation),
 }
 
-async fn act(State(laid): State<Arc<Mutex<PlaygroundState>>>, act: PlaygroundAction) -> Response {
+async fn handle_action(
+    State(state): State<Arc<Mutex<PlaygroundState>>>,
+    act: PlaygroundAction,
+) -> Response {
     let done = tokio::task::spawn_blocking(move || {
-        laid.lock().unwrap_or_else(PoisonError::into_inner).act(&act)
+        state.lock().unwrap_or_else(PoisonError::into_inner).apply_action(&act)
     });
     match done.await.map_err(anyhow::Error::from).flatten() {
         Ok(said) => Json(said).into_response(),
@@ -197,15 +211,15 @@ impl PlaygroundState {
         let names: Vec<String> = PEOPLE.into_iter().chain(["Box"]).map(str::to_owned).collect();
         let framed = ["--framed-by".to_owned(), format!("http://{address}")];
         let world = World::start_with(dir, Binaries::find()?, &names, &framed)?;
-        let mut laid = Self {
+        let mut state = Self {
             world,
             accounts: Vec::new(),
             bank: true,
             road: true,
             courier: CourierLocation::Home,
         };
-        for device in &laid.world.devices[..BOX] {
-            let bank = laid.world.gateway.client();
+        for device in &state.world.devices[..BOX] {
+            let bank = state.world.gateway.client();
             let account: Account =
                 bank.post("/v1/accounts", &json!({ "name": device.name, "currency": "INR" }))?;
             let path = format!("/v1/accounts/{}/fund", account.account);
@@ -215,14 +229,14 @@ impl PlaygroundState {
                 "account": account.account, "limit_minor": LIMIT_MINOR, "show_name": true,
             });
             let _limited: Value = bank.post("/v1/limits", &limit)?;
-            laid.accounts.push((account.account, device.name.clone()));
+            state.accounts.push((account.account, device.name.clone()));
         }
-        laid.place()?;
-        Ok(laid)
+        state.update_connectivity()?;
+        Ok(state)
     }
 
     /// Applies the connectivity implied by the bank, road and courier settings.
-    fn place(&mut self) -> Result<()> {
+    fn update_connectivity(&mut self) -> Result<()> {
         let place = |device| match self.courier {
             CourierLocation::Road if device == COURIER => Place::Nowhere,
             CourierLocation::Valley if device == COURIER => VALLEY,
@@ -238,9 +252,9 @@ impl PlaygroundState {
         self.world.place_devices(&everybody)
     }
 
-    fn act(&mut self, act: &PlaygroundAction) -> Result<Value> {
+    fn apply_action(&mut self, act: &PlaygroundAction) -> Result<Value> {
         match act {
-            PlaygroundAction::Look => return self.look(),
+            PlaygroundAction::GetState => return self.state_json(),
             PlaygroundAction::Open(phone) => {
                 let device = self.world.devices.get(*phone).context("no such phone")?;
                 return Ok(device.client()?.post("/v1/page", &json!({}))?);
@@ -265,11 +279,11 @@ impl PlaygroundState {
         if let PlaygroundAction::Bank(on) = act {
             self.bank = *on;
         }
-        self.place()?;
+        self.update_connectivity()?;
         Ok(json!({}))
     }
 
-    fn look(&self) -> Result<Value> {
+    fn state_json(&self) -> Result<Value> {
         let phones = (0..).zip(&self.world.devices).filter(|(number, _)| *number != BOX);
         let phones = phones.map(|(number, device)| {
             let on = device.client().is_ok();
@@ -279,9 +293,9 @@ impl PlaygroundState {
             json!({ "name": device.name, "on": on, "valley": number < IN_VALLEY, "paid": paid })
         });
         let phones: Vec<Value> = phones.collect();
-        let mut said = json!({ "phones": phones, "bank": self.bank, "road": self.road });
-        said["box"] = self.world.devices[BOX].status()?.entries.into();
-        said["carried"] = self.world.devices[COURIER].status().map(|it| it.entries).ok().into();
+        let mut state = json!({ "phones": phones, "bank": self.bank, "road": self.road });
+        state["box"] = self.world.devices[BOX].status()?.entries.into();
+        state["carried"] = self.world.devices[COURIER].status().map(|it| it.entries).ok().into();
         if self.bank {
             let accounts = self.accounts.iter().map(|(account, name)| {
                 let held = self.world.gateway.account(account)?;
@@ -290,8 +304,8 @@ impl PlaygroundState {
                     "reserved_minor": held.reserved_minor, "pending_minor": held.pending_minor,
                 }))
             });
-            said["accounts"] = accounts.collect::<Result<Vec<Value>>>()?.into();
-            said["settled"] = self.world.gateway.intake()?.settled.into();
+            state["accounts"] = accounts.collect::<Result<Vec<Value>>>()?.into();
+            state["settled"] = self.world.gateway.intake()?.settled.into();
             let cases: Value = self.world.gateway.client().get("/v1/cases")?;
             let caught = |case: &Value| {
                 let cheat = |device: &&crate::town::world::Device| {
@@ -302,8 +316,8 @@ impl PlaygroundState {
             let cases = cases["cases"]
                 .as_array()
                 .map_or(Vec::new(), |it| it.iter().filter_map(caught).collect());
-            said["cases"] = cases.into();
+            state["cases"] = cases.into();
         }
-        Ok(said)
+        Ok(state)
     }
 }

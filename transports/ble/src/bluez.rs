@@ -10,7 +10,7 @@ use tokio::runtime;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use crate::bluez::limits::{FAREWELL, NOTES_WINDOW};
+use crate::bluez::limits::{TASK_EVENTS_WINDOW, UNREGISTER_DELAY};
 use crate::bluez::owner::Owner;
 use crate::config::Config;
 use crate::handle::{Events, Handle};
@@ -35,7 +35,7 @@ mod station;
 
 pub(crate) fn start(config: Config) -> Result<(Handle, Events), StartError> {
     let (pump, handle, events) = Pump::new(0, config.radio.clone(), crate::pump::entropy()?);
-    let (notes, notes_receiver) = mpsc::channel(NOTES_WINDOW);
+    let (notes, notes_receiver) = mpsc::channel(TASK_EVENTS_WINDOW);
     // Use a single thread: a libdbus call may read incoming messages while it writes, and a
     // dispatch task on another thread would miss a reply that was read that way.
     let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
@@ -46,7 +46,7 @@ pub(crate) fn start(config: Config) -> Result<(Handle, Events), StartError> {
         let keeper = tokio::spawn(keeper::run(config, notes));
         owner.run(notes_receiver).await;
         keeper.abort();
-        sleep(FAREWELL).await;
+        sleep(UNREGISTER_DELAY).await;
         drop(last);
     };
     thread::Builder::new().name("ble".to_owned()).spawn(move || runtime.block_on(work))?;

@@ -37,13 +37,13 @@ pub enum AskError {
 /// Send queues of the open links. The lock is written when a link opens or closes, read by senders,
 /// and never held across an await.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Windows {
+pub(crate) struct SendQueues {
     links: Arc<RwLock<HashMap<LinkId, mpsc::Sender<Vec<u8>>>>>,
     /// Notified whenever a message is queued.
     pub(crate) filled: Arc<Notify>,
 }
 
-impl Windows {
+impl SendQueues {
     pub(crate) fn insert(&self, link: LinkId, window: mpsc::Sender<Vec<u8>>) {
         self.links.write().unwrap_or_else(|poisoned| poisoned.into_inner()).insert(link, window);
     }
@@ -64,11 +64,11 @@ impl Windows {
 #[derive(Clone, Debug)]
 pub struct Handle {
     commands: mpsc::Sender<Command>,
-    windows: Windows,
+    windows: SendQueues,
 }
 
 impl Handle {
-    pub(crate) fn new(commands: mpsc::Sender<Command>, windows: Windows) -> Self {
+    pub(crate) fn new(commands: mpsc::Sender<Command>, windows: SendQueues) -> Self {
         Handle { commands, windows }
     }
 
@@ -78,7 +78,7 @@ impl Handle {
     /// # Errors
     /// Returns [`AskError`] if the transport has stopped.
     pub async fn hold(&self, held: [u8; 32]) -> Result<(), AskError> {
-        self.ask(Command::Hold(held)).await
+        self.send_command(Command::Hold(held)).await
     }
 
     /// Sets the number of this device's newest unanswered payment, or `None` if there is none.
@@ -89,7 +89,7 @@ impl Handle {
     /// # Errors
     /// Returns [`AskError`] if the transport has stopped.
     pub async fn await_answer(&self, newest: Option<u32>) -> Result<(), AskError> {
-        self.ask(Command::Await(newest)).await
+        self.send_command(Command::Await(newest)).await
     }
 
     /// Advertises a payment session instead of the mesh beacon, so that the payer can connect.
@@ -98,7 +98,7 @@ impl Handle {
     /// # Errors
     /// Returns [`AskError`] if the transport has stopped.
     pub async fn invite(&self, session: Option<(Session, LinkKey)>) -> Result<(), AskError> {
-        self.ask(Command::Invite(session)).await
+        self.send_command(Command::Invite(session)).await
     }
 
     /// Searches for a payee for up to `within_ms` and sends it `first`, retrying until it responds.
@@ -115,7 +115,7 @@ impl Handle {
         first: Vec<u8>,
         within_ms: u64,
     ) -> Result<(), AskError> {
-        self.ask(Command::Pay { session, first, within_ms }).await
+        self.send_command(Command::Pay { session, first, within_ms }).await
     }
 
     /// Stops searching for the payee. The payment may already have been delivered.
@@ -123,7 +123,7 @@ impl Handle {
     /// # Errors
     /// Returns [`AskError`] if the transport has stopped.
     pub async fn stop_paying(&self) -> Result<(), AskError> {
-        self.ask(Command::StopPaying).await
+        self.send_command(Command::StopPaying).await
     }
 
     /// Queues a message on a link, waiting while its send queue is full. Success does not imply
@@ -169,17 +169,17 @@ impl Handle {
     /// ignored.
     pub async fn close(&self, link: LinkId) {
         // A stopped transport has already closed every link.
-        let _ = self.ask(Command::Close { link }).await;
+        let _ = self.send_command(Command::Close { link }).await;
     }
 
     /// Closes all links gracefully and stops the transport. The event stream ends after the
     /// remaining events.
     pub async fn stop(&self) {
         // The command fails only if the transport has already stopped.
-        let _ = self.ask(Command::Stop).await;
+        let _ = self.send_command(Command::Stop).await;
     }
 
-    async fn ask(&self, command: Command) -> Result<(), AskError> {
+    async fn send_command(&self, command: Command) -> Result<(), AskError> {
         self.commands.send(command).await.map_err(|_| AskError::Stopped)
     }
 }

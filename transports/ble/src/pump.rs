@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Duration, sleep, timeout};
 
 use crate::event::Event;
-use crate::handle::{Command, Events, Handle, Windows};
+use crate::handle::{Command, Events, Handle, SendQueues};
 use crate::limits::{COMMANDS_WINDOW, EVENTS_WINDOW, LINGER, MESSAGES_WINDOW};
 
 /// Time for a stopping driver to close its links and then their connections.
@@ -29,7 +29,7 @@ pub(crate) struct Pump {
     /// bounds its size.
     pending: VecDeque<Event>,
     paused: bool,
-    windows: Windows,
+    windows: SendQueues,
     links: HashMap<LinkId, Outgoing>,
     stop_by_ms: Option<u64>,
 }
@@ -49,7 +49,7 @@ pub(crate) fn entropy() -> Result<[u8; 32], getrandom::Error> {
 
 impl Pump {
     pub(crate) fn new(now_ms: u64, config: Config, entropy: [u8; 32]) -> (Self, Handle, Events) {
-        let windows = Windows::default();
+        let windows = SendQueues::default();
         let (sender, commands) = mpsc::channel(COMMANDS_WINDOW);
         let (events, receiver) = mpsc::channel(EVENTS_WINDOW);
         let handle = Handle::new(sender, windows.clone());
@@ -87,7 +87,7 @@ impl Pump {
         let events = self.events.clone();
         tokio::select! {
             command = self.commands.recv(), if self.stop_by_ms.is_none() => {
-                self.obey(now_ms(), command.unwrap_or(Command::Stop));
+                self.handle_command(now_ms(), command.unwrap_or(Command::Stop));
             }
             () = self.windows.filled.notified() => {}
             () = sleep(delay) => self.input(Input::Time),
@@ -157,7 +157,7 @@ impl Pump {
                 break;
             }
         }
-        self.press_back();
+        self.update_back_pressure();
         let links: Vec<LinkId> = self.links.keys().copied().collect();
         let sent = links.into_iter().filter(|link| self.drain(now_ms, *link)).count();
         if sent > 0 {
@@ -165,7 +165,7 @@ impl Pump {
         }
     }
 
-    fn obey(&mut self, now_ms: u64, command: Command) {
+    fn handle_command(&mut self, now_ms: u64, command: Command) {
         let input = match command {
             Command::Hold(held) => Input::Hold(held),
             Command::Await(newest) => {
@@ -194,7 +194,7 @@ impl Pump {
     }
 
     /// Pauses all links while the caller has a backlog of events, and resumes them afterwards.
-    fn press_back(&mut self) {
+    fn update_back_pressure(&mut self) {
         let paused = !self.pending.is_empty();
         if paused != self.paused {
             self.paused = paused;

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tcp_addresses_come_back_and_others_do_not() {
+    fn only_tcp_multiaddresses_round_trip() {
         for text in ["127.0.0.1:80", "[::1]:65535"] {
             let address: SocketAddr = text.parse().unwrap();
             assert_eq!(from_multiaddr(&to_multiaddr(address)), Some(address));
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_port_or_needs_a_scope_is_not_dialled() {
+    fn unspecified_and_link_local_addresses_are_undialable() {
         for text in ["127.0.0.1:0", "0.0.0.0:1", "[fe80::1]:1"] {
             assert!(!is_dialable(text.parse().unwrap()), "{text}");
         }

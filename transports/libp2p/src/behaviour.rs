@@ -119,7 +119,7 @@ mod tests {
     /// Gossipsub rejects a larger control message, and after several it permanently stops gossiping
     /// on that link.
     #[test]
-    fn nobody_announces_more_than_the_others_take() {
+    fn gossip_announcements_fit_control_message_limit() {
         let config = gossip_config("test").unwrap();
         // An id with its tag and length, and room for the topic.
         let longest = config.max_control_messages_sent() * (32 + 2) + 256;

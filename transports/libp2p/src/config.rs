@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn network_tags_are_checked() {
+    fn invalid_network_tags_are_rejected() {
         for good in ["a", "hundi-1", &"x".repeat(NETWORK_TAG_BYTES_MAX)] {
             assert!(check_network_tag(good).is_ok(), "{good}");
         }

@@ -35,9 +35,9 @@ pub(crate) enum Command {
 /// Send queues of the open links. The lock is written when a link opens or closes, read by senders,
 /// and never held across an await.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Windows(Arc<RwLock<HashMap<LinkId, mpsc::Sender<Vec<u8>>>>>);
+pub(crate) struct SendQueues(Arc<RwLock<HashMap<LinkId, mpsc::Sender<Vec<u8>>>>>);
 
-impl Windows {
+impl SendQueues {
     pub(crate) fn insert(&self, link: LinkId, window: mpsc::Sender<Vec<u8>>) {
         self.0.write().unwrap_or_else(|poisoned| poisoned.into_inner()).insert(link, window);
     }
@@ -54,7 +54,7 @@ impl Windows {
 /// State that handles read directly, without a command to the owner task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shared {
-    pub(crate) windows: Windows,
+    pub(crate) windows: SendQueues,
     pub(crate) listed: Listed,
     pub(crate) counters: Counters,
     pub(crate) has_mdns: bool,

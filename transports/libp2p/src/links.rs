@@ -162,7 +162,7 @@ impl fmt::Debug for HandlerOut {
 pub(crate) struct LinksHandler {
     protocol: StreamProtocol,
     dialled: bool,
-    asked: bool,
+    stream_requested: bool,
     /// Whether the link stream has been passed on. Further streams are dropped, which resets them.
     served: bool,
     report: Option<HandlerOut>,
@@ -170,7 +170,7 @@ pub(crate) struct LinksHandler {
 
 impl LinksHandler {
     fn new(protocol: StreamProtocol, dialled: bool) -> Self {
-        LinksHandler { protocol, dialled, asked: false, served: false, report: None }
+        LinksHandler { protocol, dialled, stream_requested: false, served: false, report: None }
     }
 }
 
@@ -197,8 +197,8 @@ impl ConnectionHandler for LinksHandler {
         if let Some(report) = self.report.take() {
             return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(report));
         }
-        if self.dialled && !self.asked {
-            self.asked = true;
+        if self.dialled && !self.stream_requested {
+            self.stream_requested = true;
             let protocol = SubstreamProtocol::new(ReadyUpgrade::new(self.protocol.clone()), ());
             return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
         }
@@ -239,7 +239,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_slowed_down_and_others_are_not() {
+    fn connection_rate_limit_is_per_address() {
         let rate = Rate { per_second: 1, burst: 3 };
         let mut links = Links::new(StreamProtocol::new("/test"), rate, Counters::default());
         let busy: IpAddr = [192, 0, 2, 1].into();
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn remembered_addresses_are_bounded() {
+    fn rate_limiter_table_is_bounded() {
         let mut links = Links::new(
             StreamProtocol::new("/test"),
             Rate { per_second: 1, burst: 9 },

@@ -190,14 +190,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn openings_come_back(opening in opening()) {
+        fn opening_message_round_trips(opening in opening()) {
             let bytes = encode(&opening);
             prop_assert!(bytes.len() <= OPENING_BYTES_MAX);
             prop_assert_eq!(decode(&bytes), Ok(opening));
         }
 
         #[test]
-        fn what_decodes_has_one_encoding(
+        fn opening_encoding_is_canonical(
             opening in opening(),
             at in any::<prop::sample::Index>(),
             byte in any::<u8>(),
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn other_versions_and_extra_bytes_are_refused() {
+    fn unknown_version_and_trailing_bytes_are_rejected() {
         let mut bytes = encode(&OpeningMessage { nonce: [7; 32], listening: vec![] });
         bytes.push(0);
         assert_eq!(decode(&bytes), Err(DecodeError::Malformed));
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn every_field_changes_the_binding() {
+    fn every_field_changes_handshake_hash() {
         let binding = Binding {
             network_tag: "net",
             initiator: b"one",

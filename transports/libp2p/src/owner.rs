@@ -29,7 +29,7 @@ use crate::limits::{
 };
 use crate::links::LinksEvent;
 use crate::targets::Targets;
-use crate::task::{self, Judgement, Report};
+use crate::task::{self, AdmissionDecision, Report};
 
 mod gossip;
 mod judge;
@@ -72,7 +72,7 @@ pub(crate) struct Owner {
 #[derive(Clone, Copy)]
 struct Dial {
     address: SocketAddr,
-    asked: bool,
+    is_explicit: bool,
 }
 
 /// A connection that libp2p has established.
@@ -103,7 +103,7 @@ struct Link {
     connection: ConnectionId,
     /// The dialled address and the addresses that the peer announced.
     addresses: BTreeSet<SocketAddr>,
-    orders: watch::Sender<Option<CloseReason>>,
+    close_request: watch::Sender<Option<CloseReason>>,
     up: bool,
     gossip: Bucket,
     rejects: Bucket,
@@ -112,7 +112,7 @@ struct Link {
 struct PendingAdmission {
     connection: ConnectionId,
     listening: Vec<SocketAddr>,
-    reply: oneshot::Sender<Judgement>,
+    reply: oneshot::Sender<AdmissionDecision>,
 }
 
 impl Owner {
@@ -208,7 +208,7 @@ impl Owner {
             self.readmit_displaced();
             self.rotate();
             for address in self.targets.take_due(self.now()) {
-                self.dial(Dial { address, asked: false });
+                self.dial(Dial { address, is_explicit: false });
             }
         }
         let late = self.connections.iter().filter(|(_, connection)| {
@@ -217,12 +217,12 @@ impl Owner {
         });
         let late: Vec<ConnectionId> = late.map(|(id, _)| *id).collect();
         for id in late {
-            self.give_up(id, "no stream was opened in time");
+            self.abort_connection(id, "no stream was opened in time");
         }
     }
 
     /// Closes a connection, and reports a failed dial if it had no stream yet.
-    fn give_up(&mut self, id: ConnectionId, reason: &str) {
+    fn abort_connection(&mut self, id: ConnectionId, reason: &str) {
         self.swarm.close_connection(id);
         let connection = self.connections.get_mut(&id);
         if let Some(connection) = connection.filter(|known| known.phase == Phase::Waiting) {
@@ -237,7 +237,7 @@ impl Owner {
         if self.stopping.is_none() {
             self.stopping = Some(Instant::now() + 2 * GOODBYE_TIMEOUT);
             for link in self.links.values() {
-                order(link, CloseReason::Stopped);
+                request_close(link, CloseReason::Stopped);
             }
         }
     }
@@ -247,7 +247,7 @@ impl Owner {
             Command::Dial { address, reply } => {
                 let allowed = self.targets.is_reachable([address].iter());
                 if allowed {
-                    self.dial_asked(address);
+                    self.dial_explicit(address);
                 }
                 // The caller may have stopped waiting for the reply.
                 let _ = reply.send(if allowed {
@@ -258,7 +258,7 @@ impl Owner {
             }
             Command::Close { link } => {
                 if let Some(link) = self.links.values().find(|other| other.link == link) {
-                    order(link, CloseReason::ClosedHere);
+                    request_close(link, CloseReason::ClosedHere);
                 }
             }
             Command::Publish { bytes, reply } => {
@@ -281,10 +281,10 @@ impl Owner {
 
     /// Handles an explicit dial. If the address already has a link, exempts that link from rotation
     /// instead.
-    fn dial_asked(&mut self, address: SocketAddr) {
+    fn dial_explicit(&mut self, address: SocketAddr) {
         match self.links.values().find(|link| link.addresses.contains(&address)) {
             Some(link) => link.addresses.iter().for_each(|address| self.targets.pin(*address)),
-            None => self.dial(Dial { address, asked: true }),
+            None => self.dial(Dial { address, is_explicit: true }),
         }
     }
 
@@ -294,7 +294,7 @@ impl Owner {
         for link in self.links.values() {
             if !self.targets.is_reachable(link.addresses.iter()) {
                 // Simulate moving out of range: close immediately, without a goodbye.
-                order(link, CloseReason::NotReachable);
+                request_close(link, CloseReason::NotReachable);
                 self.swarm.close_connection(link.connection);
             }
         }
@@ -353,7 +353,7 @@ impl Owner {
     fn dial_failed(&mut self, dial: Dial, reason: &str) {
         tracing::debug!(address = %dial.address, reason, "dial failed");
         self.targets.failed(self.now(), dial.address, jitter());
-        if dial.asked {
+        if dial.is_explicit {
             let (address, reason) = (dial.address, reason.to_owned());
             self.outbox.push_back(Event::DialFailed { address, reason });
         }
@@ -379,7 +379,7 @@ impl Owner {
                     self.swarm.close_connection(connection_id);
                     return;
                 };
-                if let Some(Dial { address, asked: false }) = dial
+                if let Some(Dial { address, is_explicit: false }) = dial
                     && self.targets.defer(self.now(), address, peer_id)
                 {
                     // The peer that evicted this node has not restarted. Closing before the opening
@@ -403,7 +403,7 @@ impl Owner {
                 self.count_denial(&cause);
             }
             SwarmEvent::ConnectionClosed { connection_id, .. } => {
-                self.give_up(connection_id, "closed during the handshake");
+                self.abort_connection(connection_id, "closed during the handshake");
                 match self.connections.get_mut(&connection_id) {
                     // Keep the entry until the stream task reports that it has ended.
                     Some(connection) if connection.phase == Phase::Running => {
@@ -432,7 +432,7 @@ impl Owner {
                     return;
                 }
                 if getrandom::fill(&mut nonce).is_err() {
-                    self.give_up(id, "no random source");
+                    self.abort_connection(id, "no random source");
                     return;
                 }
                 connection.phase = Phase::Running;
@@ -444,7 +444,7 @@ impl Owner {
                     remote: connection.remote,
                     network_tag: self.network_tag.clone(),
                     nonce,
-                    listening: self.stated_addresses(),
+                    listening: self.announced_addresses(),
                     limits: self.limits,
                     counters: self.shared.counters.clone(),
                     reports: self.reports_sender.clone(),
@@ -454,7 +454,7 @@ impl Owner {
             }
             LinksEvent::Foreign { connection: id } => {
                 let dial = self.connections.get(&id).and_then(|connection| connection.dial);
-                self.give_up(id, "the peer is on another network");
+                self.abort_connection(id, "the peer is on another network");
                 if let Some(dial) = dial {
                     // mDNS will announce the address again if its node joins this network.
                     self.targets.forget(self.now(), dial.address);
@@ -465,7 +465,7 @@ impl Owner {
     }
 
     /// Returns this node's dialable listen addresses, for the opening message.
-    fn stated_addresses(&self) -> Vec<SocketAddr> {
+    fn announced_addresses(&self) -> Vec<SocketAddr> {
         let stated: Vec<_> = self.listening.iter().copied().filter(|it| is_dialable(*it)).collect();
         if stated.len() > LISTEN_ADDRESSES_MAX {
             self.shared.counters.count(Limit::ListenAddresses);
@@ -475,8 +475,8 @@ impl Owner {
 
     fn on_report(&mut self, report: Report) {
         match report {
-            Report::Judge { connection, listening, reply } => {
-                self.judge(PendingAdmission { connection, listening, reply });
+            Report::RequestAdmission { connection, listening, reply } => {
+                self.decide_admission(PendingAdmission { connection, listening, reply });
             }
             Report::Up { connection } => {
                 let up = self.links.values_mut().find(|link| link.connection == connection);
@@ -491,8 +491,8 @@ impl Owner {
 }
 
 /// Asks a link's task to close it. Only the first reason is kept.
-fn order(link: &Link, reason: CloseReason) {
-    link.orders.send_if_modified(|order| {
+fn request_close(link: &Link, reason: CloseReason) {
+    link.close_request.send_if_modified(|order| {
         let first = order.is_none();
         if first {
             *order = Some(reason);

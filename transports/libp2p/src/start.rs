@@ -30,7 +30,7 @@ pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
     if addresses > REACH_MAX {
         return Err(StartError::ReachTooLong { addresses });
     }
-    config.listen.iter().try_for_each(|address| is_free(*address))?;
+    config.listen.iter().try_for_each(|address| check_port_free(*address))?;
     let key = Keypair::generate_ed25519();
     let shared = Shared { has_mdns: config.mdns, ..Shared::default() };
     let behaviour = Behaviour::new(&key, &config, shared.counters.clone())?;
@@ -56,7 +56,7 @@ pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
 
 /// Checks that the port is free. libp2p enables port reuse, so two processes could silently split
 /// the incoming connections, and its own bind error omits the cause.
-fn is_free(address: SocketAddr) -> Result<(), StartError> {
+fn check_port_free(address: SocketAddr) -> Result<(), StartError> {
     match TcpListener::bind(address) {
         Ok(_) => Ok(()),
         Err(error) => {

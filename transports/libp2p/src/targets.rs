@@ -18,7 +18,7 @@ use crate::limits::{
 };
 
 /// Maximum number of peer ids remembered per address.
-const PEERS_AT_ONE_ADDRESS: usize = 8;
+const PEERS_PER_ADDRESS_MAX: usize = 8;
 
 /// Dial scheduler for the addresses that this node keeps links with.
 #[derive(Debug, Default)]
@@ -82,7 +82,7 @@ impl Targets {
             self.targets.retain(|_, target| target.is_listed);
         }
         self.reach = reach;
-        self.keep_wanted(now);
+        self.rebuild_targets(now);
     }
 
     /// Replaces the configured peers, which are always dialled. New addresses are due immediately.
@@ -91,7 +91,7 @@ impl Targets {
             self.targets.remove(address);
         }
         self.peers = peers;
-        self.keep_wanted(now);
+        self.rebuild_targets(now);
     }
 
     /// Records an mDNS announcement. Returns whether it displaced another address from the full
@@ -111,11 +111,11 @@ impl Targets {
         if announced.contains(&by) {
             return false;
         }
-        if announced.len() == PEERS_AT_ONE_ADDRESS {
+        if announced.len() == PEERS_PER_ADDRESS_MAX {
             announced.pop_front();
         }
         announced.push_back(by);
-        self.keep_wanted(now);
+        self.rebuild_targets(now);
         if let Some(target) = self.targets.get_mut(&address) {
             target.rank = jitter;
             target.eviction.take_if(|eviction| eviction.peer != by);
@@ -166,10 +166,10 @@ impl Targets {
     /// Removes an address from the mDNS table.
     pub(crate) fn forget(&mut self, now: Duration, address: SocketAddr) {
         self.discovered.remove(&address);
-        self.keep_wanted(now);
+        self.rebuild_targets(now);
     }
 
-    fn keep_wanted(&mut self, now: Duration) {
+    fn rebuild_targets(&mut self, now: Duration) {
         let mut wanted = self.peers.clone();
         match &self.reach {
             Some(reach) => wanted.extend(reach),

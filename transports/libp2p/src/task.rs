@@ -30,10 +30,10 @@ const READ_BYTES: usize = 16 * 1024;
 #[derive(Debug)]
 pub(crate) enum Report {
     /// Asks whether the stream may become a link.
-    Judge {
+    RequestAdmission {
         connection: ConnectionId,
         listening: Vec<SocketAddr>,
-        reply: oneshot::Sender<Judgement>,
+        reply: oneshot::Sender<AdmissionDecision>,
     },
     /// The `LinkUp` event has been sent to the driver.
     Up { connection: ConnectionId },
@@ -43,7 +43,7 @@ pub(crate) enum Report {
 
 /// The owner task's reply to [`Report::RequestAdmission`].
 #[derive(Debug)]
-pub(crate) enum Judgement {
+pub(crate) enum AdmissionDecision {
     Admit(AdmittedLink),
     Refuse(Admission),
 }
@@ -54,7 +54,7 @@ pub(crate) struct AdmittedLink {
     pub(crate) link: LinkId,
     pub(crate) window: mpsc::Receiver<Vec<u8>>,
     /// Set once, when the owner task wants the link closed.
-    pub(crate) orders: watch::Receiver<Option<CloseReason>>,
+    pub(crate) close_request: watch::Receiver<Option<CloseReason>>,
 }
 
 /// The way in which a stream ended, which determines when to redial.
@@ -100,7 +100,7 @@ where
     let mut reader = Reader::new(read);
     let opening = timeout(OPENING_TIMEOUT, open(&mut reader, &mut write, &context)).await;
     let outcome = match opening.unwrap_or(Err(Outcome::Failed)) {
-        Ok(opened) => Outcome::WasLink(link(reader, write, opened, &context).await),
+        Ok(opened) => Outcome::WasLink(run_link(reader, write, opened, &context).await),
         Err(outcome) => {
             if outcome != Outcome::Failed {
                 // Give the peer time to read the refusal before the connection closes.
@@ -128,10 +128,10 @@ where
     let decides = context.me.to_bytes() < context.peer.to_bytes();
     let admitted = if decides {
         let admitted = admit(write, context, theirs.listening.clone()).await?;
-        hear(reader, write).await?;
+        read_admission(reader, write).await?;
         admitted
     } else {
-        hear(reader, write).await?;
+        read_admission(reader, write).await?;
         admit(write, context, theirs.listening.clone()).await?
     };
     reader.raise_limit();
@@ -154,14 +154,14 @@ async fn admit<S: AsyncWrite>(
     listening: Vec<SocketAddr>,
 ) -> Result<AdmittedLink, Outcome> {
     let (reply, answer) = oneshot::channel();
-    let ask = Report::Judge { connection: context.connection, listening, reply };
+    let ask = Report::RequestAdmission { connection: context.connection, listening, reply };
     context.reports.send(ask).await.map_err(|_| Outcome::Failed)?;
     match answer.await.map_err(|_| Outcome::Failed)? {
-        Judgement::Admit(admitted) => {
+        AdmissionDecision::Admit(admitted) => {
             write_frame(write, &opening::encode_admission(Admission::Accept)).await?;
             Ok(admitted)
         }
-        Judgement::Refuse(admission) => {
+        AdmissionDecision::Refuse(admission) => {
             write_frame(write, &opening::encode_admission(admission)).await?;
             write.close().await.map_err(|_| Outcome::Failed)?;
             Err(Outcome::Refused(admission))
@@ -170,7 +170,7 @@ async fn admit<S: AsyncWrite>(
 }
 
 /// Waits for the peer's admission decision.
-async fn hear<S: AsyncRead + AsyncWrite + Unpin>(
+async fn read_admission<S: AsyncRead + AsyncWrite + Unpin>(
     reader: &mut Reader<S>,
     write: &mut WriteHalf<S>,
 ) -> Result<(), Outcome> {
@@ -185,7 +185,7 @@ async fn hear<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// Runs an established link from `LinkUp` to `LinkDown`, and returns the close reason.
-async fn link<S>(
+async fn run_link<S>(
     mut reader: Reader<S>,
     mut write: WriteHalf<S>,
     opened: EstablishedStream,
@@ -207,12 +207,12 @@ where
         return CloseReason::Stopped;
     }
     let _ = context.reports.send(Report::Up { connection: context.connection }).await;
-    let mut orders = admitted.orders.clone();
+    let mut orders = admitted.close_request.clone();
     let reason = {
         let reading = read_link(&mut reader, link, context);
         let writing = write_link(&mut write, &mut admitted);
         let too_late = async {
-            if Farewell::of(ordered(&mut orders).await).is_some() {
+            if Farewell::of(close_requested(&mut orders).await).is_some() {
                 sleep(GOODBYE_TIMEOUT).await;
             }
         };
@@ -233,7 +233,7 @@ where
         }
     };
     // A close reason from the owner task overrides the observed one.
-    let reason = (*admitted.orders.borrow()).unwrap_or(reason);
+    let reason = (*admitted.close_request.borrow()).unwrap_or(reason);
     if reason == CloseReason::Misbehaved {
         let goodbye = Signal::Goodbye(Farewell::Misbehaved).encode();
         let _ = timeout(GOODBYE_TIMEOUT, write_frame(&mut write, &goodbye)).await;
@@ -289,7 +289,7 @@ async fn write_link<S: AsyncWrite>(
     loop {
         tokio::select! {
             biased;
-            reason = ordered(&mut admitted.orders) => {
+            reason = close_requested(&mut admitted.close_request) => {
                 admitted.window.close();
                 while let Some(message) = admitted.window.recv().await {
                     write_frame(write, &signal::encode_message(&message)).await.ok()?;
@@ -313,7 +313,7 @@ async fn write_link<S: AsyncWrite>(
 }
 
 /// Waits until the owner task asks to close the link, and returns the reason.
-async fn ordered(orders: &mut watch::Receiver<Option<CloseReason>>) -> CloseReason {
+async fn close_requested(orders: &mut watch::Receiver<Option<CloseReason>>) -> CloseReason {
     match orders.wait_for(Option::is_some).await {
         Ok(reason) => reason.unwrap_or(CloseReason::Stopped),
         // The owner task has exited.

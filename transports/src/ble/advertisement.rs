@@ -141,11 +141,11 @@ pub fn decode(bytes: &[u8]) -> Sighting {
         rest = behind;
         match structure {
             [UUIDS_INCOMPLETE | UUIDS_COMPLETE, uuids @ ..] => {
-                sighting.services.extend(uuids.as_chunks::<16>().0.iter().map(as_written));
+                sighting.services.extend(uuids.as_chunks::<16>().0.iter().map(reverse_uuid));
             }
             [SERVICE_DATA, data @ ..] => {
                 if let Some((uuid, data)) = data.split_first_chunk::<16>()
-                    && as_written(uuid) == SERVICE
+                    && reverse_uuid(uuid) == SERVICE
                     && let Ok(beacon) = data.try_into()
                 {
                     sighting.beacon = Some(Beacon::decode(beacon));
@@ -157,7 +157,7 @@ pub fn decode(bytes: &[u8]) -> Sighting {
     sighting
 }
 
-fn as_written(on_air: &[u8; 16]) -> [u8; 16] {
+fn reverse_uuid(on_air: &[u8; 16]) -> [u8; 16] {
     let mut uuid = *on_air;
     uuid.reverse();
     uuid
@@ -171,7 +171,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_advertisement_fits_and_comes_back(
+        fn advertisement_fits_and_round_trips(
             beacon in any::<[u8; 10]>(),
             session in any::<[u8; 16]>(),
         ) {
@@ -186,13 +186,13 @@ mod tests {
         }
 
         #[test]
-        fn anything_on_the_air_is_read_in_bounds(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
+        fn arbitrary_advertisement_yields_bounded_sighting(bytes in proptest::collection::vec(any::<u8>(), 0..600)) {
             prop_assert!(decode(&bytes).services.len() <= REPORT_BYTES_MAX / 16);
         }
     }
 
     #[test]
-    fn others_structures_are_passed_over() {
+    fn unknown_structures_are_skipped() {
         let mut bytes = vec![2, 0x0a, 8, 0, 5, 0xff, 0x4c, 0, 1, 2];
         bytes.extend_from_slice(&Advertisement::Bare.encode());
         bytes.extend_from_slice(&[30, UUIDS_COMPLETE, 1]);
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_holding_is_recognised_under_every_id_and_another_under_none() {
+    fn fingerprint_depends_on_digest_and_id() {
         let (held, other) = ([7; 32], [8; 32]);
         assert_eq!(fingerprint(&held, [1; 4]), fingerprint(&held, [1; 4]));
         assert_ne!(fingerprint(&held, [1; 4]), fingerprint(&held, [2; 4]));

@@ -92,7 +92,7 @@ pub struct LocalNodeState {
 /// [`crate::ble::limits::CONTACTS_MAX`], evicting the least recently seen.
 #[derive(Debug)]
 pub struct Contacts {
-    patience: ContactTimings,
+    timings: ContactTimings,
     known: BTreeMap<Address, Contact>,
 }
 
@@ -116,7 +116,7 @@ struct Contact {
 impl Contacts {
     /// Creates an empty table.
     pub fn new(patience: ContactTimings) -> Self {
-        Contacts { patience, known: BTreeMap::new() }
+        Contacts { timings: patience, known: BTreeMap::new() }
     }
 
     /// Records a sighting. Unknown devices that are not mesh nodes are ignored.
@@ -176,7 +176,7 @@ impl Contacts {
 
     /// Records a connection that failed before its link came up, and backs off exponentially.
     pub fn failed(&mut self, now_ms: u64, address: Address) {
-        let patience = self.patience;
+        let patience = self.timings;
         let contact = self.contact(now_ms, address);
         contact.connected = false;
         let doubled = patience.failed_ms.saturating_mul(1 << contact.failures.min(20));
@@ -187,7 +187,7 @@ impl Contacts {
     /// Records the end of a link that had come up. Resets the backoff and starts the reconnect
     /// delay.
     pub fn finished(&mut self, now_ms: u64, address: Address) {
-        let patience = self.patience;
+        let patience = self.timings;
         let contact = self.contact(now_ms, address);
         (contact.connected, contact.failures) = (false, 0);
         let bare = contact.beacon.is_none();
@@ -211,7 +211,7 @@ impl Contacts {
         if contact.connected {
             return Choice::Connected;
         }
-        if !contact.mesh || now_ms >= contact.seen_ms + self.patience.there_ms {
+        if !contact.mesh || now_ms >= contact.seen_ms + self.timings.there_ms {
             return Choice::NotThere;
         }
         if now_ms < contact.not_before_ms {
@@ -223,7 +223,7 @@ impl Contacts {
         if self.is_left_in_sync(now_ms, own, address, &beacon) {
             return Choice::InSync;
         }
-        let until_ms = contact.since_ms + self.patience.their_turn_ms;
+        let until_ms = contact.since_ms + self.timings.their_turn_ms;
         if own.seen && own.id > beacon.id && now_ms < until_ms {
             return Choice::TheirTurn { until_ms };
         }
@@ -256,7 +256,7 @@ impl Contacts {
                 Choice::Connect => chosen = chosen.max(Some((contact.seen_ms, *address))),
                 // Ignore waits that end after the sighting has expired.
                 Choice::Wait { until_ms } | Choice::TheirTurn { until_ms }
-                    if until_ms < contact.seen_ms + self.patience.there_ms =>
+                    if until_ms < contact.seen_ms + self.timings.there_ms =>
                 {
                     next = Some(next.map_or(until_ms, |next| next.min(until_ms)));
                 }
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn who_holds_the_same_is_left_alone() {
+    fn in_sync_peer_is_skipped() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(9, HELD));
         assert_eq!(contacts.judge(0, &own(1), at(1)), Choice::InSync);
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn who_awaits_an_answer_asks_those_who_hold_the_same_once_while_their_id_lives() {
+    fn unanswered_payment_queries_in_sync_peer_periodically() {
         let mut contacts = Contacts::new(ContactTimings::default());
         let awaits = LocalNodeState { awaits: Some(1), ..own(1) };
         contacts.see(0, at(1), &node(9, HELD));
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_asked_before_a_payment_is_asked_for_that_one_too() {
+    fn newer_payment_queries_in_sync_peer_again() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(9, HELD));
         contacts.connected(0, at(1));
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lower_id_begins_and_the_higher_one_waits_for_a_while() {
+    fn lower_id_connects_first() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(5, [8; 32]));
         assert_eq!(contacts.judge(0, &own(4), at(1)), Choice::Connect);
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn who_fails_is_left_alone_ever_longer_until_it_works() {
+    fn failure_backoff_doubles_until_success() {
         let mut contacts = Contacts::new(ContactTimings::default());
         let mut waits = Vec::new();
         let mut now_ms = 0;
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn bare_nodes_are_asked_now_and_then_and_others_never() {
+    fn beaconless_node_is_contacted_periodically() {
         let mut contacts = Contacts::new(ContactTimings::default());
         let bare = Sighting { beacon: None, services: vec![crate::ble::advertisement::SERVICE] };
         contacts.see(0, at(1), &bare);
@@ -400,7 +400,7 @@ mod tests {
     proptest! {
         #[test]
         #[ignore = "long: a crowd"]
-        fn a_crowd_fills_a_bounded_table_and_forgets_no_connection(
+        fn full_table_keeps_connected_peer(
             crowd in proptest::collection::vec((any::<u16>(), any::<u8>()), 1..900),
         ) {
             let mut contacts = Contacts::new(ContactTimings::default());

@@ -206,7 +206,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_fragment_comes_back(
+        fn fragment_round_trips(
             ack in proptest::option::of(acks()),
             number in 0_u16..4096,
             first in any::<bool>(),
@@ -223,7 +223,7 @@ mod tests {
         }
 
         #[test]
-        fn what_decodes_encodes_to_the_same_bytes(
+        fn fragment_encoding_is_canonical(
             bytes in proptest::collection::vec(any::<u8>(), 0..12),
         ) {
             if let Ok(fragment) = decode(&bytes) {
@@ -232,7 +232,7 @@ mod tests {
         }
 
         #[test]
-        fn numbers_are_near_what_is_expected(from in any::<u32>(), step in -2048_i64..2048) {
+        fn distance_handles_wrap_around(from in any::<u32>(), step in -2048_i64..2048) {
             let from = u64::from(from) + 4096;
             let number = from.checked_add_signed(step).unwrap();
             prop_assert_eq!(distance(from, wire(number)), step);
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_fragment_is_refused() {
+    fn malformed_fragments_are_rejected() {
         let flags = |flags: u16, number: u16| ((flags << 12) | number).to_le_bytes().to_vec();
         let with = |mut bytes: Vec<u8>, more: &[u8]| {
             bytes.extend_from_slice(more);

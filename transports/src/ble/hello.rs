@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hello_has_one_spelling() {
+    fn hello_encoding_is_canonical() {
         for kind in 0..=255_u8 {
             let bytes = [kind, 7, 8];
             match Hello::decode(&bytes) {
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn prologues_of_other_networks_patterns_tags_and_sessions_differ() {
+    fn prologue_depends_on_every_input() {
         let hello = Hello { pattern: Pattern::Payee, tag: [1, 2] };
         let other = Hello { pattern: Pattern::Stranger, tag: [1, 2] };
         let tagged = Hello { pattern: Pattern::Payee, tag: [1, 3] };

@@ -71,7 +71,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_session_comes_back(
+        fn session_hint_round_trips(
             uuid in any::<[u8; 16]>(),
             key in any::<[u8; 32]>(),
             psm in proptest::option::of(1_u16..),
@@ -83,7 +83,7 @@ mod tests {
         }
 
         #[test]
-        fn what_decodes_encodes_to_the_same_text(text in "ble:[A-Za-z0-9_-]{64,68}") {
+        fn hint_encoding_is_canonical(text in "ble:[A-Za-z0-9_-]{64,68}") {
             if let Ok(session) = decode(&text) {
                 prop_assert_eq!(session.encode(), text);
             }
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_no_hints() {
+    fn malformed_hints_are_rejected() {
         let text = Session { uuid: [1; 16], key: [2; 32], psm: None }.encode();
         assert_eq!(decode("/ip4/192.168.1.7/tcp/4001"), Err(DecodeError::Scheme));
         assert_eq!(decode(&text.to_uppercase()), Err(DecodeError::Scheme));

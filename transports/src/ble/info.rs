@@ -84,7 +84,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_info_comes_back_also_with_more_behind_it(
+        fn info_round_trips_ignoring_trailing_bytes(
             psm in proptest::option::of(1_u16..),
             unit_bytes_max in any::<u16>(),
             beacon in proptest::option::of([1_u8.., 0.., 0.., 0.., 0.., 0.., 0.., 0.., 0.., 0..]),
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn another_version_is_named() {
+    fn unsupported_version_is_reported() {
         assert_eq!(decode(&[2; 15]), Err(DecodeError::Version { version: 2 }));
         assert_eq!(decode(&[2]), Err(DecodeError::Version { version: 2 }));
     }

@@ -87,9 +87,9 @@ pub struct Link {
     pipe: Pipe,
     decoder: Decoder,
     events: VecDeque<Event>,
-    began_ms: u64,
-    heard_ms: u64,
-    said_ms: u64,
+    started_ms: u64,
+    last_received_ms: u64,
+    last_sent_ms: u64,
     /// Time until which outgoing data is held back, so that it is sent together with the next
     /// message.
     hold_until: Option<u64>,
@@ -127,9 +127,9 @@ impl Link {
             pipe: Pipe::default(),
             decoder: Decoder::new(OPENING_FRAME_BYTES_MAX),
             events: VecDeque::new(),
-            began_ms: now_ms,
-            heard_ms: now_ms,
-            said_ms: now_ms,
+            started_ms: now_ms,
+            last_received_ms: now_ms,
+            last_sent_ms: now_ms,
             hold_until: None,
             confirmed: false,
             deferred: None,
@@ -156,7 +156,7 @@ impl Link {
     /// Returns the time at which the handshake timeout started, or `None` once the peer is
     /// confirmed as live and not a replay.
     pub fn unconfirmed_since_ms(&self) -> Option<u64> {
-        (!self.confirmed).then_some(self.began_ms)
+        (!self.confirmed).then_some(self.started_ms)
     }
 
     /// Aborts the link as misbehaving, without sending a reset.
@@ -182,19 +182,19 @@ impl Link {
     /// Returns `true` if the central has started a new link on this connection. This link has then
     /// ended, and the caller should pass the same bytes to a new responder.
     pub fn receive(&mut self, now_ms: u64, bytes: &[u8]) -> bool {
-        let Some(bytes) = self.addressed(bytes) else {
+        let Some(bytes) = self.strip_tag(bytes) else {
             return false;
         };
         let Ok(fragment) = fragment::decode(bytes) else {
             self.fail(CloseReason::Misbehaved);
             return false;
         };
-        self.heard_ms = self.heard_ms.max(now_ms);
+        self.last_received_ms = self.last_received_ms.max(now_ms);
         let over = matches!(self.stage, Stage::Over) && self.ending.is_none();
         match fragment {
             Fragment::Reset => self.fail_quietly(CloseReason::Cut),
             Fragment::Parts { data: Some(data), .. }
-                if data.first && self.is_another(data.bytes) =>
+                if data.first && self.starts_new_link(data.bytes) =>
             {
                 self.fail_quietly(CloseReason::Cut);
                 return true;
@@ -213,7 +213,7 @@ impl Link {
 
     /// Returns the fragment in a received value, or `None` if it is for another link. A
     /// peripheral's notifications may reach all centrals, so they start with the link's tag.
-    fn addressed<'a>(&self, bytes: &'a [u8]) -> Option<&'a [u8]> {
+    fn strip_tag<'a>(&self, bytes: &'a [u8]) -> Option<&'a [u8]> {
         if !self.initiator {
             return Some(bytes);
         }
@@ -223,7 +223,7 @@ impl Link {
     }
 
     /// Returns whether a stream's first fragment has a different hello from this link's.
-    fn is_another(&self, first: &[u8]) -> bool {
+    fn starts_new_link(&self, first: &[u8]) -> bool {
         let known = self.hello.filter(|_| !self.initiator);
         known.is_some_and(|hello| !first.starts_with(&hello.encode()))
     }
@@ -246,7 +246,7 @@ impl Link {
         }
         let hold = over || self.hold_until.is_some_and(|until| now_ms < until);
         let fragment = self.pipe.transmit(now_ms, bytes_max.saturating_sub(tag.len()), hold)?;
-        self.said_ms = now_ms;
+        self.last_sent_ms = now_ms;
         Some([tag, &fragment].concat())
     }
 
@@ -282,7 +282,11 @@ impl Link {
             return Err(SendError::Full);
         }
         self.hold_until = None;
-        if self.say(&signal::encode_message(message)) { Ok(()) } else { Err(SendError::NoLink) }
+        if self.send_signal(&signal::encode_message(message)) {
+            Ok(())
+        } else {
+            Err(SendError::NoLink)
+        }
     }
 
     /// Starts a graceful close: sends the queued messages, then a goodbye.
@@ -291,7 +295,7 @@ impl Link {
             return;
         }
         self.hold_until = None;
-        if !self.say(&Signal::Goodbye(Farewell::Closed).encode()) {
+        if !self.send_signal(&Signal::Goodbye(Farewell::Closed).encode()) {
             self.fail(CloseReason::ClosedHere);
             return;
         }
@@ -324,14 +328,14 @@ impl Link {
         if self.ending.is_some() {
             return;
         }
-        let opening_over = !self.confirmed && now_ms >= self.began_ms + OPENING_MS;
-        if opening_over || now_ms >= self.heard_ms + SILENCE_MS {
+        let opening_over = !self.confirmed && now_ms >= self.started_ms + OPENING_MS;
+        if opening_over || now_ms >= self.last_received_ms + SILENCE_MS {
             self.fail(CloseReason::Silent);
-        } else if now_ms >= self.said_ms + KEEP_ALIVE_MS {
-            self.said_ms = now_ms;
+        } else if now_ms >= self.last_sent_ms + KEEP_ALIVE_MS {
+            self.last_sent_ms = now_ms;
             // Data in flight already elicits an acknowledgement, so it needs no keep-alive.
             if matches!(self.stage, Stage::Open(_)) && self.pipe.is_drained() {
-                self.say(&Signal::KeepAlive.encode());
+                self.send_signal(&Signal::KeepAlive.encode());
             }
         }
     }
@@ -348,7 +352,7 @@ impl Link {
             return pipe.into_iter().chain(ending).min();
         }
         let open = matches!(self.stage, Stage::Open(_));
-        let keep_alive = open.then_some(self.said_ms + KEEP_ALIVE_MS);
+        let keep_alive = open.then_some(self.last_sent_ms + KEEP_ALIVE_MS);
         let times = [pipe, self.hold_until, keep_alive, self.end_deadline()];
         times.into_iter().flatten().min()
     }
@@ -359,8 +363,8 @@ impl Link {
         if self.ending.is_some() || matches!(self.stage, Stage::Over) {
             return self.ending.map(|ending| ending.at_ms);
         }
-        let opening = (!self.confirmed).then_some(self.began_ms + OPENING_MS);
-        opening.into_iter().chain([self.heard_ms + SILENCE_MS]).min()
+        let opening = (!self.confirmed).then_some(self.started_ms + OPENING_MS);
+        opening.into_iter().chain([self.last_received_ms + SILENCE_MS]).min()
     }
 
     /// Processes the received in-order data: the hello, then each complete frame.
@@ -428,7 +432,7 @@ impl Link {
     }
 
     /// Encrypts and queues a signal. Returns whether it succeeded.
-    fn say(&mut self, signal: &[u8]) -> bool {
+    fn send_signal(&mut self, signal: &[u8]) -> bool {
         debug_assert!(signal.len() <= SIGNAL_BYTES_MAX);
         let Stage::Open(channel) = &mut self.stage else {
             return false;

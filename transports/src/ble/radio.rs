@@ -53,13 +53,13 @@ pub struct Radio {
     powered: bool,
     id: [u8; 4],
     rotate_at_ms: u64,
-    held: [u8; 32],
+    digest: [u8; 32],
     /// Number of the newest unanswered payment.
     awaits: Option<u32>,
     /// The active advertisement and its start time.
     advertised: Option<(Advertisement, u64)>,
     /// The last advertisement sent from the current address.
-    shown: Option<Advertisement>,
+    last_advertisement: Option<Advertisement>,
     new_address: bool,
     invited: Option<(Session, LinkKey)>,
     /// Time until which a payer is expected, which suspends mesh scans and connection attempts.
@@ -86,10 +86,10 @@ impl Radio {
             powered: false,
             id: [a, b, c, d],
             rotate_at_ms: 0,
-            held: [0; 32],
+            digest: [0; 32],
             awaits: None,
             advertised: None,
-            shown: None,
+            last_advertisement: None,
             new_address: true,
             invited: None,
             expecting_until_ms: None,
@@ -110,12 +110,12 @@ impl Radio {
     }
 
     fn own_beacon(&self) -> Beacon {
-        Beacon { fingerprint: fingerprint(&self.held, self.id), id: self.id }
+        Beacon { fingerprint: fingerprint(&self.digest, self.id), id: self.id }
     }
 
-    pub(super) fn own(&self) -> LocalNodeState {
+    pub(super) fn local_state(&self) -> LocalNodeState {
         let seen = matches!(self.advertised, Some((Advertisement::Mesh(_), _)));
-        LocalNodeState { id: self.id, held: self.held, awaits: self.awaits, seen }
+        LocalNodeState { id: self.id, held: self.digest, awaits: self.awaits, seen }
     }
 
     /// Returns the id to send in a handshake. It is zeros while a payment session is advertised, so
@@ -131,7 +131,7 @@ impl Radio {
         let mut outputs = Vec::new();
         // Skip planning for data inputs, which are frequent and do not affect peer selection.
         let planned = !matches!(input, Input::Received { .. } | Input::Sent { .. });
-        self.take(now_ms, input, &mut outputs);
+        self.apply_input(now_ms, input, &mut outputs);
         let ended = self.run_links(now_ms, &mut outputs);
         if planned || ended {
             self.plan(now_ms, &mut outputs);
@@ -146,15 +146,15 @@ impl Radio {
     /// Returns [`SendError`] if the message is empty or too long, the link is not open, or its send
     /// buffer is full.
     pub fn send(&mut self, now_ms: u64, link: LinkId, bytes: &[u8]) -> Result<(), SendError> {
-        let connection = self.of_link(link).ok_or(SendError::NoLink)?;
+        let connection = self.connection_for_link(link).ok_or(SendError::NoLink)?;
         connection.link.send(bytes)?;
-        connection.talked_ms = now_ms;
+        connection.last_message_ms = now_ms;
         Ok(())
     }
 
     /// Returns whether the radio would connect to a device now, and if not, why. For diagnostics.
     pub fn judge(&self, now_ms: u64, address: Address) -> Choice {
-        self.contacts.judge(now_ms, &self.own(), address)
+        self.contacts.judge(now_ms, &self.local_state(), address)
     }
 
     /// Returns the UUID of the session that a payer is searching for, for use as a scan filter.
@@ -193,13 +193,13 @@ impl Radio {
         links.chain(others.into_iter().flatten()).min()
     }
 
-    fn take(&mut self, now_ms: u64, input: Input, outputs: &mut Vec<Output>) {
+    fn apply_input(&mut self, now_ms: u64, input: Input, outputs: &mut Vec<Output>) {
         match input {
             Input::Powered(powered) => self.power(now_ms, powered),
             Input::Sighted { address, sighting } => {
                 self.contacts.see(now_ms, address, &sighting);
                 if let Some(search) = &mut self.search {
-                    search.see(now_ms, address, &sighting);
+                    search.record_sighting(now_ms, address, &sighting);
                 }
             }
             Input::Connected { connection, address, role, bytes_max, beacon } => {
@@ -208,7 +208,7 @@ impl Radio {
             Input::ConnectFailed { address } => self.connect_failed(now_ms, address),
             Input::BytesMax { connection, bytes_max } => {
                 if let Some(connection) = self.connections.get_mut(&connection) {
-                    connection.bytes_max = in_bounds(bytes_max);
+                    connection.bytes_max = clamp_fragment_size(bytes_max);
                 }
             }
             Input::Received { connection, bytes } => self.received(now_ms, connection, &bytes),
@@ -226,7 +226,7 @@ impl Radio {
                 }
             }
             Input::ScanLost => self.scan.lost(),
-            Input::Hold(held) => self.held = held,
+            Input::Hold(held) => self.digest = held,
             Input::Await(newest) => self.awaits = newest,
             Input::Invite(invited) => {
                 self.expecting_until_ms = invited.as_ref().map(|_| now_ms + self.config.expect_ms);
@@ -238,16 +238,16 @@ impl Radio {
             Input::StopPaying => self.search = None,
             Input::Pause(link) | Input::Resume(link) => {
                 let paused = matches!(input, Input::Pause(_));
-                if let Some(connection) = self.of_link(link) {
+                if let Some(connection) = self.connection_for_link(link) {
                     // Time spent paused is not idle time.
                     if connection.paused {
-                        connection.talked_ms = now_ms;
+                        connection.last_message_ms = now_ms;
                     }
                     connection.paused = paused;
                 }
             }
             Input::Close(link) => {
-                if let Some(connection) = self.of_link(link) {
+                if let Some(connection) = self.connection_for_link(link) {
                     connection.link.close(now_ms);
                     connection.paused = false;
                 }
@@ -256,7 +256,7 @@ impl Radio {
         }
     }
 
-    fn of_link(&mut self, link: LinkId) -> Option<&mut Connection> {
+    fn connection_for_link(&mut self, link: LinkId) -> Option<&mut Connection> {
         self.connections.values_mut().find(|connection| connection.id == Some(link))
     }
 
@@ -309,14 +309,14 @@ impl Radio {
             }
         };
         let mut connection = Connection::new(now_ms, address, role, link, pays);
-        connection.bytes_max = in_bounds(bytes_max);
+        connection.bytes_max = clamp_fragment_size(bytes_max);
         let kept = usize::from(!pays && self.invited.is_none());
         let full = self.occupied() + kept >= self.config.connections_max;
-        let own = self.own();
+        let own = self.local_state();
         let same = beacon.is_some_and(|beacon| {
             !pays && self.contacts.is_left_in_sync(now_ms, &own, address, &beacon)
         });
-        let turned_away = full && role == Role::Peripheral || self.is_in_the_way(role, pays);
+        let turned_away = full && role == Role::Peripheral || self.blocks_search(role, pays);
         if turned_away || same {
             outputs.push(Output::Disconnect { connection: id });
             match role {
@@ -342,7 +342,7 @@ impl Radio {
             let entropy = self.entropy.next();
             let setting = Setting { network: &self.config.network, greeting, entropy };
             let link = Link::respond(since_ms, &setting, self.invited.clone());
-            connection.begin_anew(now_ms, link);
+            connection.replace_link(now_ms, link);
             connection.link.receive(now_ms, bytes);
         }
         if connection.link.tag() != tag {
@@ -387,8 +387,8 @@ impl Radio {
             connection.transmit(now_ms, id, self.config.unsent_max, outputs);
             if connection.gone && connection.ended {
                 self.connections.remove(&id);
-            } else if connection.link.is_over(now_ms) && !connection.dropped {
-                connection.dropped = true;
+            } else if connection.link.is_over(now_ms) && !connection.disconnect_requested {
+                connection.disconnect_requested = true;
                 outputs.push(Output::Disconnect { connection: id });
             }
         }
@@ -417,10 +417,10 @@ impl Radio {
                     connection.address = address;
                     self.contacts.connected(now_ms, address);
                 }
-                if !connection.pays {
+                if !connection.is_payment {
                     self.contacts.asked(now_ms, connection.address, self.awaits);
                 }
-                connection.talked_ms = now_ms;
+                connection.last_message_ms = now_ms;
                 let initiator = connection.link.initiator();
                 let message_bytes_max = MESSAGE_BYTES_MAX;
                 let info = LinkInfo { link, handshake_hash, initiator, message_bytes_max };
@@ -428,11 +428,11 @@ impl Radio {
                     outputs.push(Output::Session { link });
                 }
                 outputs.push(Output::Link(LinkEvent::Up(info)));
-                self.leave_second(now_ms, id);
+                self.close_duplicate_link(now_ms, id);
             }
             (Event::Message(bytes), Some(link)) => {
-                connection.talked_ms = now_ms;
-                if connection.pays {
+                connection.last_message_ms = now_ms;
+                if connection.is_payment {
                     // Any response from the payee completes the search.
                     connection.link.close(now_ms);
                     self.search = None;
@@ -441,7 +441,8 @@ impl Radio {
             }
             (Event::Replayable(bytes), Some(link)) => outputs.push(Output::First { link, bytes }),
             (Event::Down(reason), link) => {
-                let (address, role, pays) = (connection.address, connection.role, connection.pays);
+                let (address, role, pays) =
+                    (connection.address, connection.role, connection.is_payment);
                 connection.id = None;
                 match (role, pays) {
                     (Role::Central, true) => {
@@ -469,7 +470,7 @@ impl Radio {
 /// that it initiated, but only if that is the newer one, so a forged id cannot end an existing
 /// link.
 impl Radio {
-    fn leave_second(&mut self, now_ms: u64, id: ConnectionId) {
+    fn close_duplicate_link(&mut self, now_ms: u64, id: ConnectionId) {
         let Some(younger) = self.connections.get(&id) else { return };
         let Some(theirs) =
             younger.greeting.filter(|theirs| younger.link.initiator() && self.id > *theirs)
@@ -485,6 +486,6 @@ impl Radio {
     }
 }
 
-fn in_bounds(bytes_max: usize) -> usize {
+fn clamp_fragment_size(bytes_max: usize) -> usize {
     bytes_max.clamp(FRAGMENT_BYTES_MIN, FRAGMENT_BYTES_MAX)
 }

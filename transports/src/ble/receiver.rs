@@ -49,7 +49,7 @@ impl Receiver {
         let number = self.next + ahead.unsigned_abs();
         // A mismatched `first` flag means that the fragment belongs to another stream.
         let fits = data.first == (number == 0);
-        if !is_new || !fits || !self.keep(number, data.bytes) {
+        if !is_new || !fits || !self.buffer_fragment(number, data.bytes) {
             // Acknowledge immediately, because the sender's view is out of date.
             self.ack_at = Some(now_ms);
             return;
@@ -61,7 +61,7 @@ impl Receiver {
     }
 
     /// Buffers a fragment. Returns false if it is a duplicate or does not fit.
-    fn keep(&mut self, number: u64, bytes: &[u8]) -> bool {
+    fn buffer_fragment(&mut self, number: u64, bytes: &[u8]) -> bool {
         if number != self.next {
             if self.early.contains_key(&number)
                 || self.early_bytes + bytes.len() > self.early_bytes_max

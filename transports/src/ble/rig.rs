@@ -8,65 +8,65 @@ pub(super) struct FaultProfile {
     pub(super) lost_per_mille: u64,
     pub(super) doubled_per_mille: u64,
     /// Minimum latency of a fragment.
-    pub(super) early_ms: u64,
+    pub(super) latency_ms: u64,
     /// Maximum random extra latency. Any value above 0 reorders fragments.
-    pub(super) late_ms_max: u64,
+    pub(super) jitter_ms_max: u64,
     /// Air time of one fragment. Other fragments in the same direction queue behind it.
-    pub(super) turn_ms: u64,
+    pub(super) airtime_ms: u64,
 }
 
 /// A simulated radio channel that holds the fragments in flight between two ends.
 #[derive(Debug)]
-pub(super) struct Air {
-    dice: u64,
-    weather: FaultProfile,
+pub(super) struct LossyChannel {
+    rng_state: u64,
+    faults: FaultProfile,
     /// Time until which each direction is busy.
     busy_ms: [u64; 2],
     /// Fragments keyed by arrival time and order. Each value is (recipient, send index, bytes).
-    under_way: BTreeMap<(u64, u64), (usize, u64, Vec<u8>)>,
+    in_flight: BTreeMap<(u64, u64), (usize, u64, Vec<u8>)>,
     sent: u64,
     /// Indices of the fragments to drop in addition to random losses.
-    doomed: BTreeSet<u64>,
+    forced_losses: BTreeSet<u64>,
     offered: u64,
-    jumble: u64,
+    reorder_distance_max: u64,
     newest: [u64; 2],
     overtakings: usize,
 }
 
-impl Air {
-    pub(super) fn new(seed: u64, weather: FaultProfile) -> Self {
-        Air {
-            dice: seed,
-            weather,
+impl LossyChannel {
+    pub(super) fn new(seed: u64, faults: FaultProfile) -> Self {
+        LossyChannel {
+            rng_state: seed,
+            faults,
             busy_ms: [0; 2],
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             sent: 0,
-            doomed: BTreeSet::new(),
+            forced_losses: BTreeSet::new(),
             offered: 0,
-            jumble: u64::MAX,
+            reorder_distance_max: u64::MAX,
             newest: [0; 2],
             overtakings: 0,
         }
     }
 
     /// Reorders fragments by at most `places` positions, instead of delaying them randomly.
-    pub(super) fn jumble_up_to(&mut self, places: u64) {
-        self.jumble = places;
+    pub(super) fn reorder_up_to(&mut self, places: u64) {
+        self.reorder_distance_max = places;
     }
 
     /// Drops the fragments with these indices, counted from 0 across both directions.
-    pub(super) fn lose(&mut self, doomed: BTreeSet<u64>) {
-        self.doomed = doomed;
+    pub(super) fn lose(&mut self, indices: BTreeSet<u64>) {
+        self.forced_losses = indices;
     }
 
     /// Returns the number of fragments that arrived after one that was sent later.
-    pub(super) fn overtakings(&self) -> usize {
+    pub(super) fn reordered_count(&self) -> usize {
         self.overtakings
     }
 
     fn below(&mut self, bound: u64) -> u64 {
-        self.dice = self.dice.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.dice;
+        self.rng_state = self.rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mut mixed = self.rng_state;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         (mixed ^ (mixed >> 31)) % bound
@@ -75,31 +75,31 @@ impl Air {
     /// Sends a fragment from end `from` to the other end, applying the faults.
     pub(super) fn send(&mut self, now_ms: u64, from: usize, bytes: Vec<u8>) {
         self.offered += 1;
-        if self.doomed.contains(&(self.offered - 1)) {
+        if self.forced_losses.contains(&(self.offered - 1)) {
             return;
         }
-        let copies = 1 + u64::from(self.below(1_000) < self.weather.doubled_per_mille);
+        let copies = 1 + u64::from(self.below(1_000) < self.faults.doubled_per_mille);
         for _ in 0..copies {
-            if self.below(1_000) < self.weather.lost_per_mille {
+            if self.below(1_000) < self.faults.lost_per_mille {
                 continue;
             }
-            let late = self.below(self.weather.late_ms_max + 1);
+            let late = self.below(self.faults.jitter_ms_max + 1);
             self.sent += 1;
-            let place = match self.jumble {
+            let place = match self.reorder_distance_max {
                 u64::MAX => self.sent,
                 places => self.sent + self.below(places + 1),
             };
-            let late = if self.jumble == u64::MAX { late } else { 0 };
-            let leaves_ms = self.busy_ms[from].max(now_ms) + self.weather.turn_ms;
+            let late = if self.reorder_distance_max == u64::MAX { late } else { 0 };
+            let leaves_ms = self.busy_ms[from].max(now_ms) + self.faults.airtime_ms;
             self.busy_ms[from] = leaves_ms;
-            let key = (leaves_ms + self.weather.early_ms + late, place * 64 + self.sent % 64);
-            self.under_way.insert(key, (1 - from, self.sent, bytes.clone()));
+            let key = (leaves_ms + self.faults.latency_ms + late, place * 64 + self.sent % 64);
+            self.in_flight.insert(key, (1 - from, self.sent, bytes.clone()));
         }
     }
 
     /// Removes the next fragment that has arrived by `now_ms`, and returns it with its recipient.
     pub(super) fn arrive(&mut self, now_ms: u64) -> Option<(usize, Vec<u8>)> {
-        let entry = self.under_way.first_entry().filter(|entry| entry.key().0 <= now_ms)?;
+        let entry = self.in_flight.first_entry().filter(|entry| entry.key().0 <= now_ms)?;
         let (to, sent, bytes) = entry.remove();
         self.overtakings += usize::from(sent < self.newest[to]);
         self.newest[to] = self.newest[to].max(sent);
@@ -108,11 +108,11 @@ impl Air {
 
     /// Returns the fragment that will arrive next, with its recipient.
     pub(super) fn peek(&self) -> Option<(usize, &[u8])> {
-        self.under_way.first_key_value().map(|(_, (to, _, bytes))| (*to, bytes.as_slice()))
+        self.in_flight.first_key_value().map(|(_, (to, _, bytes))| (*to, bytes.as_slice()))
     }
 
     /// Returns the arrival time of the next fragment.
     pub(super) fn due(&self) -> Option<u64> {
-        self.under_way.first_key_value().map(|(key, _)| key.0)
+        self.in_flight.first_key_value().map(|(key, _)| key.0)
     }
 }

@@ -106,7 +106,7 @@ impl ScanPlan {
         }
         let due = match want {
             Want::Nothing => false,
-            Want::Mesh => now_ms >= self.rested_ms(),
+            Want::Mesh => now_ms >= self.next_mesh_scan_ms(),
             Want::Payee => true,
         };
         if due && self.may_start(now_ms, want) {
@@ -123,7 +123,7 @@ impl ScanPlan {
     }
 
     /// Returns the time at which the next mesh scan is due.
-    fn rested_ms(&self) -> u64 {
+    fn next_mesh_scan_ms(&self) -> u64 {
         self.rests_since_ms.map_or(0, |since| since + self.config.rest_ms)
     }
 
@@ -160,7 +160,7 @@ impl ScanPlan {
             (Some((_, since_ms)), Want::Mesh) => Some(since_ms + self.config.listen_ms),
             (None, Want::Payee) => Some(start_free().unwrap_or(0)),
             (None, Want::Mesh) => {
-                let rested = self.rested_ms();
+                let rested = self.next_mesh_scan_ms();
                 Some(start_free().map_or(rested, |free| free.max(rested)))
             }
         }
@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_mesh_listens_a_sixth_of_the_time() {
+    fn mesh_scan_duty_cycle_is_one_sixth() {
         let mut plan = ScanPlan::new(ScanConfig::default());
         let (mut listening_since, mut listened, mut starts) = (None, 0, 0);
         for now_ms in (0..240_000).step_by(100) {
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_interrupts_the_mesh_and_never_pauses() {
+    fn payee_scan_preempts_mesh_scan() {
         let mut plan = ScanPlan::new(ScanConfig::bluez());
         assert_eq!(plan.steps(0, Want::Mesh), [Step::Start { fast: false }]);
         assert_eq!(plan.steps(100, Want::Payee), [Step::Stop, Step::Start { fast: true }]);
@@ -207,7 +207,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn never_more_starts_than_the_system_allows_and_one_is_kept(
+        fn scan_rate_limit_reserves_start_for_payment(
             wants in proptest::collection::vec((0_u8..3, 0_u64..3_000), 1..300),
             restart in any::<bool>(),
         ) {
@@ -235,7 +235,7 @@ mod tests {
         }
 
         #[test]
-        fn what_is_due_at_the_deadline_happens(
+        fn scan_deadline_always_yields_step(
             wants in proptest::collection::vec(1_u8..3, 1..60),
         ) {
             let mut plan = ScanPlan::new(ScanConfig { restart_ms: Some(1_500), ..ScanConfig::default() });

@@ -24,13 +24,13 @@ pub(super) struct Sender {
     /// First fragment number beyond the receiver's advertised window.
     limit: u64,
     /// Time at which to probe a receiver whose window is closed.
-    ask_at: Option<u64>,
+    probe_at: Option<u64>,
     /// Congestion window, in fragments. Loss halves it, because a stack that drops writes is
     /// overloaded.
-    allowed: u64,
+    congestion_window: u64,
     /// Threshold below which the window regrows quickly: three quarters of its size at the last
     /// loss.
-    known_good: u64,
+    slow_start_threshold: u64,
     arrived_since_growth: u64,
     /// Number of transmissions so far, including retransmissions.
     transmissions: u64,
@@ -38,7 +38,7 @@ pub(super) struct Sender {
     newest_arrived: u64,
     /// Transmission index at the last window reduction. Losses up to it do not reduce the window
     /// again.
-    answered: u64,
+    recovery_point: u64,
     round_trip: Option<RoundTrip>,
     /// Time of the last acknowledgement of new data.
     arrived_ms: u64,
@@ -76,13 +76,13 @@ impl Sender {
             base: 0,
             flight: VecDeque::new(),
             limit: WINDOW_FRAGMENTS,
-            ask_at: None,
-            allowed: WINDOW_FRAGMENTS,
-            known_good: WINDOW_FRAGMENTS,
+            probe_at: None,
+            congestion_window: WINDOW_FRAGMENTS,
+            slow_start_threshold: WINDOW_FRAGMENTS,
             arrived_since_growth: 0,
             transmissions: 0,
             newest_arrived: 0,
-            answered: 0,
+            recovery_point: 0,
             round_trip: None,
             arrived_ms: 0,
             timeouts: 0,
@@ -132,7 +132,7 @@ impl Sender {
         let bytes: Vec<u8> = self.outbox.drain(..length).collect();
         let number = self.next();
         self.transmissions += 1;
-        self.ask_at = None;
+        self.probe_at = None;
         self.flight.push_back(InFlightFragment {
             bytes: bytes.clone(),
             sent_ms: now_ms,
@@ -146,10 +146,10 @@ impl Sender {
     fn may_send_new(&self, now_ms: u64) -> bool {
         if self.next() >= self.limit {
             // The receive window is closed, so send only a single probe fragment when it is due.
-            return self.flight.is_empty() && self.ask_at.is_some_and(|at| at <= now_ms);
+            return self.flight.is_empty() && self.probe_at.is_some_and(|at| at <= now_ms);
         }
         let waiting = self.flight.iter().filter(|one| one.state == State::Waiting).count();
-        (waiting as u64) < self.allowed && (self.flight.len() as u64) < WINDOW_FRAGMENTS
+        (waiting as u64) < self.congestion_window && (self.flight.len() as u64) < WINDOW_FRAGMENTS
     }
 
     /// Processes an acknowledgement. Ignores one that is stale or covers unsent fragments.
@@ -161,21 +161,21 @@ impl Sender {
             return;
         }
         for _ in 0..done {
-            self.arrive(now_ms, 0);
+            self.mark_acknowledged(now_ms, 0);
             self.flight.pop_front();
             self.base += 1;
         }
         for bit in (0..32).filter(|bit| ack.beyond & (1 << bit) != 0) {
-            self.arrive(now_ms, bit + 1);
+            self.mark_acknowledged(now_ms, bit + 1);
         }
         self.limit = self.limit.max(self.base + u64::from(ack.room));
-        self.find_overtaken();
+        self.detect_losses();
         let full = self.flight.is_empty() && self.base >= self.limit;
-        self.ask_at = full.then(|| now_ms + self.resend_ms());
+        self.probe_at = full.then(|| now_ms + self.resend_ms());
     }
 
     /// Marks the fragment at index `at` of `flight` as acknowledged.
-    fn arrive(&mut self, now_ms: u64, at: usize) {
+    fn mark_acknowledged(&mut self, now_ms: u64, at: usize) {
         let Some(flying) = self.flight.get_mut(at).filter(|one| one.state != State::Arrived) else {
             return;
         };
@@ -186,7 +186,7 @@ impl Sender {
         let measured = (!flying.repeated).then(|| now_ms.saturating_sub(flying.sent_ms));
         self.timeouts = 0;
         self.arrived_ms = now_ms;
-        self.grow();
+        self.grow_window();
         if let Some(measured) = measured {
             self.measure(measured);
         }
@@ -194,11 +194,13 @@ impl Sender {
 
     /// Grows the congestion window for one acknowledged fragment, like slow start and congestion
     /// avoidance in RFC 5681.
-    fn grow(&mut self) {
+    fn grow_window(&mut self) {
         self.arrived_since_growth += 1;
-        if self.allowed < self.known_good || self.arrived_since_growth >= self.allowed {
+        if self.congestion_window < self.slow_start_threshold
+            || self.arrived_since_growth >= self.congestion_window
+        {
             self.arrived_since_growth = 0;
-            self.allowed = (self.allowed + 1).min(WINDOW_FRAGMENTS);
+            self.congestion_window = (self.congestion_window + 1).min(WINDOW_FRAGMENTS);
         }
     }
 
@@ -213,12 +215,12 @@ impl Sender {
     }
 
     /// Marks fragments as lost once a sufficiently later transmission has been acknowledged.
-    fn find_overtaken(&mut self) {
+    fn detect_losses(&mut self) {
         let newest = self.newest_arrived;
-        self.lose(|one| one.transmission + OVERTAKEN_MAX <= newest);
+        self.mark_lost(|one| one.transmission + OVERTAKEN_MAX <= newest);
     }
 
-    fn lose(&mut self, is_lost: impl Fn(&InFlightFragment) -> bool) -> bool {
+    fn mark_lost(&mut self, is_lost: impl Fn(&InFlightFragment) -> bool) -> bool {
         let mut newest_lost = 0;
         for flying in &mut self.flight {
             if flying.state == State::Waiting && is_lost(flying) {
@@ -226,10 +228,10 @@ impl Sender {
                 newest_lost = newest_lost.max(flying.transmission);
             }
         }
-        if newest_lost > self.answered {
-            self.answered = self.transmissions;
-            self.known_good = self.allowed * 3 / 4;
-            self.allowed = (self.allowed / 2).max(FLIGHT_MIN);
+        if newest_lost > self.recovery_point {
+            self.recovery_point = self.transmissions;
+            self.slow_start_threshold = self.congestion_window * 3 / 4;
+            self.congestion_window = (self.congestion_window / 2).max(FLIGHT_MIN);
             self.arrived_since_growth = 0;
         }
         newest_lost > 0
@@ -238,7 +240,7 @@ impl Sender {
     /// Marks fragments whose retransmission timeout has expired as lost.
     pub(super) fn on_time(&mut self, now_ms: u64) {
         let (since_ms, resend_ms) = (self.arrived_ms, self.resend_ms());
-        if self.lose(|one| one.sent_ms.max(since_ms) + resend_ms <= now_ms) {
+        if self.mark_lost(|one| one.sent_ms.max(since_ms) + resend_ms <= now_ms) {
             self.timeouts = (self.timeouts + 1).min(8);
         }
     }
@@ -249,7 +251,7 @@ impl Sender {
         // Each new acknowledgement restarts the timer (RFC 6298, 5.3), so that queueing delay is
         // not mistaken for loss.
         let resend = waiting.map(|one| one.sent_ms.max(self.arrived_ms) + self.resend_ms()).min();
-        let ask = self.ask_at.filter(|_| !self.outbox.is_empty());
+        let ask = self.probe_at.filter(|_| !self.outbox.is_empty());
         resend.into_iter().chain(ask).min()
     }
 

@@ -33,7 +33,7 @@ impl Proxy {
         let proxy = Proxy { address, shared: shared.clone() };
         tokio::spawn(async move {
             while let Ok((from, _)) = listener.accept().await {
-                tokio::spawn(pass(from, target, shared.clone()));
+                tokio::spawn(forward_connection(from, target, shared.clone()));
             }
         });
         proxy
@@ -50,7 +50,7 @@ impl Proxy {
     }
 }
 
-async fn pass(from: TcpStream, target: SocketAddr, shared: Arc<Shared>) {
+async fn forward_connection(from: TcpStream, target: SocketAddr, shared: Arc<Shared>) {
     let to = TcpStream::connect(target).await.unwrap();
     let (mut from_read, mut from_write) = from.into_split();
     let (mut to_read, mut to_write) = to.into_split();

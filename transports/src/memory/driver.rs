@@ -50,7 +50,10 @@ impl Driver {
     }
 
     /// Retries `attempt` after every change or timer until it returns a value.
-    async fn until<T>(&self, mut attempt: impl FnMut(&mut Network, Duration) -> Option<T>) -> T {
+    async fn retry_until<T>(
+        &self,
+        mut attempt: impl FnMut(&mut Network, Duration) -> Option<T>,
+    ) -> T {
         loop {
             let changed = self.shared.changed.notified();
             tokio::pin!(changed);
@@ -86,7 +89,7 @@ impl Endpoint for MemoryEndpoint {
     async fn send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         let node = self.node;
         self.driver
-            .until(|network, now| match network.send(now, node, link, &bytes) {
+            .retry_until(|network, now| match network.send(now, node, link, &bytes) {
                 Err(SendError::Full) => None,
                 result => Some(result),
             })
@@ -103,6 +106,6 @@ impl Endpoint for MemoryEndpoint {
 
     async fn next(&mut self) -> Option<LinkEvent> {
         let node = self.node;
-        Some(self.driver.until(|network, now| network.next_event(now, node)).await)
+        Some(self.driver.retry_until(|network, now| network.next_event(now, node)).await)
     }
 }

@@ -123,7 +123,7 @@ impl End {
     }
 
     /// Consumes stream bytes from `input` until a frame is complete, and processes it.
-    pub(super) fn hear(&mut self, input: &mut &[u8]) -> Option<ReceiveEvent> {
+    pub(super) fn receive(&mut self, input: &mut &[u8]) -> Option<ReceiveEvent> {
         if self.is_ended() {
             return None;
         }

@@ -36,7 +36,7 @@ fn connecting(pays: bool) -> Radio {
 }
 
 #[test]
-fn a_payment_waits_for_neither_the_mesh_nor_an_earlier_payee() {
+fn payment_preempts_pending_connection_attempt() {
     for pays in [false, true] {
         let mut radio = connecting(pays);
         assert!(radio.handle(1, pay(2)).contains(&Output::Scan { fast: true }));
@@ -49,7 +49,7 @@ fn a_payment_waits_for_neither_the_mesh_nor_an_earlier_payee() {
 }
 
 #[test]
-fn an_earlier_payee_that_connects_anyway_is_not_sent_the_new_offer() {
+fn previous_payee_never_receives_new_offer() {
     let mut radio = connecting(true);
     let _ = radio.handle(1, pay(2));
     let (connection, role) = (ConnectionId(1), Role::Central);
@@ -58,7 +58,7 @@ fn an_earlier_payee_that_connects_anyway_is_not_sent_the_new_offer() {
 }
 
 #[test]
-fn an_attempt_lasts_as_long_as_the_search_for_its_payee() {
+fn stopping_payment_makes_attempt_obsolete() {
     let mut radio = connecting(true);
     let _ = radio.handle(1, pay(1));
     assert_eq!(radio.obsolete_attempt(), None);
@@ -67,7 +67,7 @@ fn an_attempt_lasts_as_long_as_the_search_for_its_payee() {
 }
 
 #[test]
-fn a_payee_cancels_its_mesh_attempt_without_backing_off() {
+fn payee_cancels_mesh_attempt_without_backoff() {
     let mut radio = connecting(false);
     let _ = radio.handle(1, Input::Invite(Some((session(1), LinkKey::from_bytes([7; 32])))));
     assert_eq!(radio.obsolete_attempt(), Some(FIRST));

@@ -11,38 +11,38 @@ use hundi_transports::link::{Endpoint, LinkEvent, LinkId, SendError};
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep_until};
 
-use crate::ether::{Air, Ether};
+use crate::ether::{BleSimulator, RadioConditions};
 
 /// Runs the Bluetooth simulator on tokio's clock.
 #[derive(Clone)]
 struct Driver {
-    ether: Arc<Mutex<Ether>>,
+    simulator: Arc<Mutex<BleSimulator>>,
     changed: Arc<Notify>,
     started: Instant,
 }
 
 impl Driver {
-    fn lock(&self) -> MutexGuard<'_, Ether> {
-        let mut ether = self.ether.lock().unwrap();
+    fn lock(&self) -> MutexGuard<'_, BleSimulator> {
+        let mut simulator = self.simulator.lock().unwrap();
         let now_ms = u64::try_from(self.started.elapsed().as_millis()).unwrap();
-        ether.advance(now_ms);
-        ether
+        simulator.advance(now_ms);
+        simulator
     }
 
-    fn with<T>(&self, action: impl FnOnce(&mut Ether) -> T) -> T {
+    fn with<T>(&self, action: impl FnOnce(&mut BleSimulator) -> T) -> T {
         let result = action(&mut self.lock());
         self.changed.notify_waiters();
         result
     }
 
-    async fn until<T>(&self, mut attempt: impl FnMut(&mut Ether) -> Option<T>) -> T {
+    async fn until<T>(&self, mut attempt: impl FnMut(&mut BleSimulator) -> Option<T>) -> T {
         loop {
             let changed = self.changed.notified();
             tokio::pin!(changed);
             changed.as_mut().enable();
             let (result, due) = {
-                let mut ether = self.lock();
-                (attempt(&mut ether), ether.due())
+                let mut simulator = self.lock();
+                (attempt(&mut simulator), simulator.due())
             };
             if let Some(result) = result {
                 self.changed.notify_waiters();
@@ -66,7 +66,7 @@ struct End {
 
 impl Endpoint for End {
     async fn send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
-        let attempt = |ether: &mut Ether| match ether.send(self.at, link, &bytes) {
+        let attempt = |simulator: &mut BleSimulator| match simulator.send(self.at, link, &bytes) {
             Err(SendError::Full) => None,
             result => Some(result),
         };
@@ -74,16 +74,16 @@ impl Endpoint for End {
     }
 
     fn try_send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
-        self.driver.with(|ether| ether.send(self.at, link, &bytes))
+        self.driver.with(|simulator| simulator.send(self.at, link, &bytes))
     }
 
     async fn close(&self, link: LinkId) {
-        self.driver.with(|ether| ether.handle(self.at, Input::Close(link)));
+        self.driver.with(|simulator| simulator.handle(self.at, Input::Close(link)));
     }
 
     async fn next(&mut self) -> Option<LinkEvent> {
         let at = self.at;
-        let attempt = |ether: &mut Ether| match ether.next_event(at) {
+        let attempt = |simulator: &mut BleSimulator| match simulator.next_event(at) {
             Some(Output::Link(event)) => Some(event),
             _ => None,
         };
@@ -101,33 +101,33 @@ impl<const BAD: bool> Rig for BleRig<BAD> {
 
     async fn new(count: usize) -> (Self, Vec<End>) {
         let air = if BAD {
-            Air { bytes_max: 182, latency_ms: 2, jitter_ms: 3, lost_per_mille: 10 }
+            RadioConditions { bytes_max: 182, latency_ms: 2, jitter_ms: 3, lost_per_mille: 10 }
         } else {
-            Air { bytes_max: 512, latency_ms: 1, ..Air::default() }
+            RadioConditions { bytes_max: 512, latency_ms: 1, ..RadioConditions::default() }
         };
-        let mut ether = Ether::new(7, air);
+        let mut simulator = BleSimulator::new(7, air);
         for _ in 0..count {
-            ether.add(Config { connections_max: 8, ..Config::new(b"conformance") });
+            simulator.add(Config { connections_max: 8, ..Config::new(b"conformance") });
         }
-        let (ether, changed) = (Arc::new(Mutex::new(ether)), Arc::new(Notify::new()));
-        let driver = Driver { ether, changed, started: Instant::now() };
+        let (simulator, changed) = (Arc::new(Mutex::new(simulator)), Arc::new(Notify::new()));
+        let driver = Driver { simulator, changed, started: Instant::now() };
         let ends = (0..count).map(|at| End { driver: driver.clone(), at }).collect();
         (BleRig { driver, connections: HashMap::new() }, ends)
     }
 
     async fn connect(&mut self, from: usize, to: usize) {
-        let connection = self.driver.with(|ether| ether.connect(from, to));
+        let connection = self.driver.with(|simulator| simulator.connect(from, to));
         self.connections.insert((from, to), connection);
     }
 
     async fn cut(&mut self, from: usize, to: usize, after_bytes: usize) {
         let connection = self.connections[&(from, to)];
-        self.driver.with(|ether| ether.cut(connection, after_bytes));
+        self.driver.with(|simulator| simulator.cut(connection, after_bytes));
     }
 
     async fn garble(&mut self, from: usize, to: usize) {
         let connection = self.connections[&(from, to)];
-        self.driver.with(|ether| ether.inject(to, connection, &[20, 0, 1, 2, 3]));
+        self.driver.with(|simulator| simulator.inject(to, connection, &[20, 0, 1, 2, 3]));
     }
 
     fn backlog_bytes_max() -> usize {
@@ -138,12 +138,12 @@ impl<const BAD: bool> Rig for BleRig<BAD> {
     }
 }
 
-mod quiet {
+mod lossless {
     use super::*;
     conformance_tests!(paused BleRig<false>);
 }
 
-mod bad {
+mod lossy {
     use super::*;
     conformance_tests!(paused BleRig<true>);
 }

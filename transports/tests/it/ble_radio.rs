@@ -8,7 +8,7 @@ use hundi_transports::channel::LinkKey;
 use hundi_transports::link::{CloseReason, LinkEvent, LinkId};
 use proptest::prelude::*;
 
-use crate::ether::{Air, Ether};
+use crate::ether::{BleSimulator, RadioConditions};
 
 fn radio() -> Radio {
     let mut radio = Radio::new(0, Config::new(b"net"), [1; 32]);
@@ -33,7 +33,7 @@ fn is_dropped(outputs: &[Output], number: u64) -> bool {
 
 /// Notifications reach every central, so a second link with the same tag would break the first.
 #[test]
-fn a_central_that_gives_anothers_tag_is_turned_away_without_a_word() {
+fn duplicate_link_tag_is_dropped_silently() {
     let mut radio = radio();
     for number in [1, 2, 3] {
         let _ = radio.handle(0, connected(number, Role::Peripheral));
@@ -51,7 +51,7 @@ fn a_central_that_gives_anothers_tag_is_turned_away_without_a_word() {
 
 /// A central cannot hold a connection slot longer by restarting its link.
 #[test]
-fn beginning_anew_gains_no_time() {
+fn link_restart_does_not_extend_handshake_timeout() {
     let mut radio = radio();
     let _ = radio.handle(0, connected(1, Role::Peripheral));
     for (at, tag) in [(1_000, 1), (4_000, 2), (9_000, 3)] {
@@ -63,7 +63,7 @@ fn beginning_anew_gains_no_time() {
 
 /// The payee may connect as a mesh peer while the payer is connecting to it.
 #[test]
-fn a_connection_from_the_payee_is_not_the_one_that_was_asked_for() {
+fn inbound_connection_does_not_complete_payee_attempt() {
     let mut radio = radio();
     let uuid = [5; 16];
     let session = Session { uuid, key: LinkKey::from_bytes([77; 32]).public(), psm: None };
@@ -82,7 +82,7 @@ fn a_connection_from_the_payee_is_not_the_one_that_was_asked_for() {
 
 /// The address must change even if advertising was stopped between the beacon and the session.
 #[test]
-fn a_session_has_another_address_than_the_beacon_before_it() {
+fn session_advertises_from_new_address() {
     let mut radio = radio();
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -97,7 +97,7 @@ fn a_session_has_another_address_than_the_beacon_before_it() {
 /// A node with a new payment session briefly makes no connections, because its payer may be
 /// connecting.
 #[test]
-fn a_fresh_session_has_the_radio_to_itself() {
+fn new_session_suspends_mesh_connections() {
     let mut radio = radio();
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -122,7 +122,7 @@ fn a_fresh_session_has_the_radio_to_itself() {
 
 /// A payment times out even if the adapter never appears or is lost during the search.
 #[test]
-fn without_an_adapter_a_payment_is_given_up_in_time() {
+fn payment_times_out_without_adapter() {
     let mut radio = Radio::new(0, Config::new(b"net"), [1; 32]);
     let session = Session { uuid: [5; 16], key: LinkKey::from_bytes([77; 32]).public(), psm: None };
     let pay = |until_ms| Input::Pay { session, first: vec![3; 200], until_ms };
@@ -140,26 +140,26 @@ fn without_an_adapter_a_payment_is_given_up_in_time() {
 /// Both ends emit `Session` before a payment link's `Up`, and the payer closes the link after the
 /// response.
 #[test]
-fn a_link_of_a_session_is_named_and_ends_with_the_answer() {
-    let mut ether = Ether::new(5, Air::default());
+fn payment_link_is_flagged_and_closes_after_response() {
+    let mut simulator = BleSimulator::new(5, RadioConditions::default());
     for at in 0..2 {
-        ether.add(Config::new(b"net"));
-        ether.handle(at, Input::Powered(true));
+        simulator.add(Config::new(b"net"));
+        simulator.handle(at, Input::Powered(true));
     }
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
-    ether.handle(0, Input::Invite(Some((session, key))));
-    ether.handle(1, Input::Pay { session, first: vec![3; 200], until_ms: 60_000 });
+    simulator.handle(0, Input::Invite(Some((session, key))));
+    simulator.handle(1, Input::Pay { session, first: vec![3; 200], until_ms: 60_000 });
     let mut named = [None; 2];
     let mut downs = Vec::new();
     for now_ms in (0..9_000).step_by(10) {
-        ether.advance(now_ms);
+        simulator.advance(now_ms);
         for (at, named) in named.iter_mut().enumerate() {
-            while let Some(event) = ether.next_event(at) {
+            while let Some(event) = simulator.next_event(at) {
                 match event {
                     Output::Session { link } => *named = Some(link),
                     Output::Link(LinkEvent::Up(info)) => assert_eq!(*named, Some(info.link)),
-                    Output::First { link, .. } => ether.send(at, link, &[9]).unwrap(),
+                    Output::First { link, .. } => simulator.send(at, link, &[9]).unwrap(),
                     Output::Link(LinkEvent::Down { reason, .. }) => downs.push((at, reason)),
                     _ => {}
                 }
@@ -173,15 +173,15 @@ fn a_link_of_a_session_is_named_and_ends_with_the_answer() {
 
 /// The central normally closes an idle link. If it does not, the peripheral reclaims the slot.
 #[test]
-fn a_place_that_is_not_used_is_taken_back() {
-    let mut ether = Ether::new(5, Air::default());
-    ether.add(Config::new(b"net"));
-    ether.add(Config { idle_ms: 1_000_000, ..Config::new(b"net") });
-    ether.connect(1, 0);
+fn peripheral_closes_idle_link() {
+    let mut simulator = BleSimulator::new(5, RadioConditions::default());
+    simulator.add(Config::new(b"net"));
+    simulator.add(Config { idle_ms: 1_000_000, ..Config::new(b"net") });
+    simulator.connect(1, 0);
     let mut downs = Vec::new();
     for now_ms in (0..35_000).step_by(100) {
-        ether.advance(now_ms);
-        while let Some(event) = ether.next_event(0) {
+        simulator.advance(now_ms);
+        while let Some(event) = simulator.next_event(0) {
             if let Output::Link(LinkEvent::Down { reason, .. }) = event {
                 downs.push((now_ms, reason));
             }
@@ -190,30 +190,30 @@ fn a_place_that_is_not_used_is_taken_back() {
     assert!(
         matches!(downs[..], [(30_000..31_000, CloseReason::ClosedHere)]),
         "{downs:?}, {} connections",
-        ether.connections()
+        simulator.connections()
     );
 }
 
 /// A link that is paused while closing still ends on time, without a busy loop.
 #[test]
-fn a_paused_link_that_closes_ends_and_keeps_nobody_busy() {
-    let mut ether = Ether::new(5, Air::default());
-    ether.add(Config::new(b"net"));
-    ether.add(Config::new(b"net"));
-    ether.connect(1, 0);
-    ether.advance(2_000);
+fn paused_closing_link_ends_without_busy_loop() {
+    let mut simulator = BleSimulator::new(5, RadioConditions::default());
+    simulator.add(Config::new(b"net"));
+    simulator.add(Config::new(b"net"));
+    simulator.connect(1, 0);
+    simulator.advance(2_000);
     let link = loop {
-        if let Some(Output::Link(LinkEvent::Up(info))) = ether.next_event(1) {
+        if let Some(Output::Link(LinkEvent::Up(info))) = simulator.next_event(1) {
             break info.link;
         }
     };
     // Drop all further traffic, so that the goodbye is never acknowledged.
-    ether.air.lost_per_mille = 1_000;
-    ether.handle(1, Input::Close(link));
-    ether.handle(1, Input::Pause(link));
-    ether.advance(20_000);
-    ether.handle(1, Input::Resume(link));
-    let downs = core::iter::from_fn(|| ether.next_event(1));
+    simulator.air.lost_per_mille = 1_000;
+    simulator.handle(1, Input::Close(link));
+    simulator.handle(1, Input::Pause(link));
+    simulator.advance(20_000);
+    simulator.handle(1, Input::Resume(link));
+    let downs = core::iter::from_fn(|| simulator.next_event(1));
     let of_link = |event: &Output| matches!(event, Output::Link(LinkEvent::Down { link: of, .. }) if *of == link);
     assert_eq!(downs.filter(of_link).count(), 1);
 }
@@ -223,23 +223,23 @@ proptest! {
     /// For any sequence of inputs, no radio busy-loops (the simulator asserts this) and every link
     /// that came up goes down.
     #[test]
-    fn whatever_is_done_to_them_radios_rest_and_links_end(
+    fn random_inputs_leave_radios_idle_and_links_closed(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..400,
-        deeds in proptest::collection::vec((0_u8..11, 0_usize..3, prop_oneof![Just(0), 0_u64..300, 0_u64..4_000]), 1..100),
+        actions in proptest::collection::vec((0_u8..11, 0_usize..3, prop_oneof![Just(0), 0_u64..300, 0_u64..4_000]), 1..100),
     ) {
-        let mut ether = Ether::new(seed, Air { lost_per_mille, jitter_ms: 10, ..Air::default() });
+        let simulator = BleSimulator::new(seed, RadioConditions { lost_per_mille, jitter_ms: 10, ..RadioConditions::default() });
         let mut open: [Vec<LinkId>; 3] = Default::default();
         for at in 0..3 {
-            ether.add(Config::new(b"net"));
-            ether.handle(at, Input::Hold([at as u8; 32]));
-            ether.handle(at, Input::Powered(true));
+            simulator.add(Config::new(b"net"));
+            simulator.handle(at, Input::Hold([at as u8; 32]));
+            simulator.handle(at, Input::Powered(true));
         }
         let key = LinkKey::from_bytes([77; 32]);
         let session = Session { uuid: [5; 16], key: key.public(), psm: None };
-        let take = |ether: &mut Ether, open: &mut [Vec<LinkId>; 3]| {
+        let take = |simulator: &mut BleSimulator, open: &mut [Vec<LinkId>; 3]| {
             for (at, open) in open.iter_mut().enumerate() {
-                while let Some(event) = ether.next_event(at) {
+                while let Some(event) = simulator.next_event(at) {
                     match event {
                         Output::Link(LinkEvent::Up(info)) => open.push(info.link),
                         Output::Link(LinkEvent::Down { link, .. }) => {
@@ -251,39 +251,39 @@ proptest! {
                 }
             }
         };
-        for (deed, at, wait_ms) in deeds {
+        for (action, at, wait_ms) in actions {
             let link = open[at].last().copied().unwrap_or(LinkId(0));
-            match deed {
-                0 => ether.handle(at, Input::Pause(link)),
-                1 => ether.handle(at, Input::Resume(link)),
-                2 => ether.handle(at, Input::Close(link)),
-                3 => ether.handle(at, Input::Powered(wait_ms % 2 == 0)),
-                4 => ether.handle(at, Input::Invite(Some((session, key.clone())))),
-                5 => ether.handle(at, Input::Invite(None)),
+            match action {
+                0 => simulator.handle(at, Input::Pause(link)),
+                1 => simulator.handle(at, Input::Resume(link)),
+                2 => simulator.handle(at, Input::Close(link)),
+                3 => simulator.handle(at, Input::Powered(wait_ms % 2 == 0)),
+                4 => simulator.handle(at, Input::Invite(Some((session, key.clone())))),
+                5 => simulator.handle(at, Input::Invite(None)),
                 6 => {
-                    let until_ms = ether.now_ms + 3 * wait_ms;
-                    ether.handle(at, Input::Pay { session, first: vec![3; 900], until_ms });
+                    let until_ms = simulator.now_ms + 3 * wait_ms;
+                    simulator.handle(at, Input::Pay { session, first: vec![3; 900], until_ms });
                 }
-                7 => ether.set_place(at, (wait_ms % 2) as u32),
-                8 => drop(ether.send(at, link, &vec![4; 20_000])),
-                9 => drop(ether.connect(at, (at + 1) % 3)),
-                _ => ether.handle(at, Input::ScanLost),
+                7 => simulator.set_place(at, (wait_ms % 2) as u32),
+                8 => drop(simulator.send(at, link, &vec![4; 20_000])),
+                9 => drop(simulator.connect(at, (at + 1) % 3)),
+                _ => simulator.handle(at, Input::ScanLost),
             }
-            let until_ms = ether.now_ms + wait_ms;
-            ether.advance(until_ms);
-            take(&mut ether, &mut open);
+            let until_ms = simulator.now_ms + wait_ms;
+            simulator.advance(until_ms);
+            take(&mut simulator, &mut open);
         }
         for (at, open) in open.iter().enumerate() {
             for link in open {
-                ether.handle(at, Input::Resume(*link));
+                simulator.handle(at, Input::Resume(*link));
             }
-            ether.handle(at, Input::Powered(false));
-            ether.handle(at, Input::StopPaying);
+            simulator.handle(at, Input::Powered(false));
+            simulator.handle(at, Input::StopPaying);
         }
-        let until_ms = ether.now_ms + 60_000;
-        ether.advance(until_ms);
-        take(&mut ether, &mut open);
+        let until_ms = simulator.now_ms + 60_000;
+        simulator.advance(until_ms);
+        take(&mut simulator, &mut open);
         prop_assert!(open.iter().all(Vec::is_empty), "{open:?}");
-        prop_assert_eq!(ether.due(), None, "nothing is left to do");
+        prop_assert_eq!(simulator.due(), None, "nothing is left to do");
     }
 }

@@ -21,12 +21,12 @@ fn rows<'a>(file: &'a Value, name: &str) -> &'a [Value] {
 }
 
 #[test]
-fn the_file_is_what_the_example_writes() {
+fn ble_vector_file_is_up_to_date() {
     assert!(file() == build::file(), "ble.json differs: the encoding changed, or the file did");
 }
 
 #[test]
-fn what_the_file_shows_decodes_and_what_it_refuses_does_not() {
+fn only_valid_ble_vectors_decode() {
     let file = file();
     for row in rows(&file, "fragments") {
         let encoded = bytes(&row["bytes"]);

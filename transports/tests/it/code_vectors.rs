@@ -13,12 +13,12 @@ fn file() -> Value {
 }
 
 #[test]
-fn the_file_is_what_the_example_writes() {
+fn code_vector_file_is_up_to_date() {
     assert!(file() == build::file(), "codes.json differs: the encoding changed, or the file did");
 }
 
 #[test]
-fn what_the_file_shows_is_read() {
+fn code_vectors_decode_to_their_messages() {
     for series in file()["series"].as_array().unwrap() {
         let (mut reader, mut read) = (Reader::default(), Vec::new());
         for code in series["codes"].as_array().unwrap() {

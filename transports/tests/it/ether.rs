@@ -15,7 +15,7 @@ use hundi_transports::link::{LinkEvent, LinkId, SendError};
 
 /// Value size, latency and loss parameters of the simulated medium.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Air {
+pub(crate) struct RadioConditions {
     pub(crate) bytes_max: usize,
     pub(crate) latency_ms: u64,
     /// Maximum random extra latency. Any value above 0 reorders fragments.
@@ -23,17 +23,17 @@ pub(crate) struct Air {
     pub(crate) lost_per_mille: u64,
 }
 
-impl Default for Air {
+impl Default for RadioConditions {
     fn default() -> Self {
-        Air { bytes_max: 244, latency_ms: 15, jitter_ms: 0, lost_per_mille: 0 }
+        RadioConditions { bytes_max: 244, latency_ms: 15, jitter_ms: 0, lost_per_mille: 0 }
     }
 }
 
 #[derive(Debug)]
 enum ScheduledEvent {
     Value { to: usize, connection: ConnectionId, bytes: Vec<u8> },
-    Tell { to: usize, input: Input },
-    Sight { scanner: usize },
+    DeliverInput { to: usize, input: Input },
+    ReportSightings { scanner: usize },
     Connect { from: usize, address: Address },
 }
 
@@ -46,7 +46,7 @@ struct Pair {
 }
 
 #[derive(Debug)]
-struct Station {
+struct SimulatedDevice {
     radio: Radio,
     place: u32,
     advertises: Option<Vec<u8>>,
@@ -59,27 +59,27 @@ struct Station {
 
 /// The simulated devices, their connections and the event queue.
 #[derive(Debug)]
-pub(crate) struct Ether {
+pub(crate) struct BleSimulator {
     pub(crate) now_ms: u64,
-    pub(crate) air: Air,
+    pub(crate) air: RadioConditions,
     /// Number of connections made so far.
     pub(crate) connections_made: usize,
     pub(crate) writes: usize,
     pub(crate) notifications: usize,
-    stations: Vec<Station>,
+    stations: Vec<SimulatedDevice>,
     pairs: BTreeMap<ConnectionId, Pair>,
-    agenda: BTreeMap<(u64, u64), ScheduledEvent>,
-    planned: u64,
-    dice: u64,
+    scheduled: BTreeMap<(u64, u64), ScheduledEvent>,
+    scheduled_count: u64,
+    rng_state: u64,
     made: u64,
 }
 
 /// Unread message bytes above which the simulated driver pauses a link.
-const UNTAKEN_BYTES_MAX: usize = 65_536;
+const UNREAD_BYTES_MAX: usize = 65_536;
 
-impl Ether {
-    pub(crate) fn new(seed: u64, air: Air) -> Self {
-        Ether {
+impl BleSimulator {
+    pub(crate) fn new(seed: u64, air: RadioConditions) -> Self {
+        BleSimulator {
             now_ms: 0,
             air,
             connections_made: 0,
@@ -87,9 +87,9 @@ impl Ether {
             notifications: 0,
             stations: Vec::new(),
             pairs: BTreeMap::new(),
-            agenda: BTreeMap::new(),
-            planned: 0,
-            dice: seed,
+            scheduled: BTreeMap::new(),
+            scheduled_count: 0,
+            rng_state: seed,
             made: 0,
         }
     }
@@ -97,9 +97,9 @@ impl Ether {
     pub(crate) fn add(&mut self, config: Config) -> usize {
         let at = self.stations.len();
         let mut entropy = [0; 32];
-        entropy[..8].copy_from_slice(&self.dice.to_le_bytes());
+        entropy[..8].copy_from_slice(&self.rng_state.to_le_bytes());
         entropy[8..16].copy_from_slice(&(at as u64).to_le_bytes());
-        self.stations.push(Station {
+        self.stations.push(SimulatedDevice {
             radio: Radio::new(self.now_ms, config, entropy),
             place: 0,
             advertises: None,
@@ -134,16 +134,16 @@ impl Ether {
     }
 
     fn below(&mut self, bound: u64) -> u64 {
-        self.dice = self.dice.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.dice;
+        self.rng_state = self.rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mut mixed = self.rng_state;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         (mixed ^ (mixed >> 31)) % bound
     }
 
-    fn plan(&mut self, wait_ms: u64, happening: ScheduledEvent) {
-        self.agenda.insert((self.now_ms + wait_ms, self.planned), happening);
-        self.planned += 1;
+    fn schedule(&mut self, wait_ms: u64, event: ScheduledEvent) {
+        self.scheduled.insert((self.now_ms + wait_ms, self.scheduled_count), event);
+        self.scheduled_count += 1;
     }
 
     /// Moves a device, and cuts its connections to devices in other places.
@@ -164,7 +164,7 @@ impl Ether {
         let pair = Pair { central: from, peripheral: to, cut_after: None };
         self.pairs.insert(connection, pair);
         let bytes_max = self.air.bytes_max;
-        let address = |station: &Station| {
+        let address = |station: &SimulatedDevice| {
             let mut address = [0; 16];
             address[..8].copy_from_slice(&station.address.to_le_bytes());
             Address(address)
@@ -213,9 +213,9 @@ impl Ether {
     pub(crate) fn disconnect(&mut self, connection: ConnectionId) {
         if let Some(pair) = self.pairs.remove(&connection) {
             for to in [pair.central, pair.peripheral] {
-                self.plan(
+                self.schedule(
                     0,
-                    ScheduledEvent::Tell { to, input: Input::Disconnected { connection } },
+                    ScheduledEvent::DeliverInput { to, input: Input::Disconnected { connection } },
                 );
             }
         }
@@ -233,11 +233,11 @@ impl Ether {
         }
         let outputs = self.stations[at].radio.handle(self.now_ms, input);
         for output in outputs {
-            self.carry_out(at, output);
+            self.execute_output(at, output);
         }
     }
 
-    fn carry_out(&mut self, at: usize, output: Output) {
+    fn execute_output(&mut self, at: usize, output: Output) {
         let station = &mut self.stations[at];
         match output {
             Output::Advertise { bytes, new_address, .. } => {
@@ -249,11 +249,11 @@ impl Ether {
             Output::StopAdvertising => station.advertises = None,
             Output::Scan { .. } => {
                 station.scans = true;
-                self.plan(100, ScheduledEvent::Sight { scanner: at });
+                self.schedule(100, ScheduledEvent::ReportSightings { scanner: at });
             }
             Output::StopScan => station.scans = false,
             Output::Connect { address, .. } => {
-                self.plan(50, ScheduledEvent::Connect { from: at, address });
+                self.schedule(50, ScheduledEvent::Connect { from: at, address });
             }
             Output::Write { connection, bytes } => {
                 self.writes += 1;
@@ -283,7 +283,7 @@ impl Ether {
         let mut full = None;
         if let Output::Link(LinkEvent::Message { link, bytes }) = &output {
             station.held_bytes += bytes.len();
-            if station.held_bytes > UNTAKEN_BYTES_MAX && !station.paused.contains(link) {
+            if station.held_bytes > UNREAD_BYTES_MAX && !station.paused.contains(link) {
                 station.paused.push(*link);
                 full = Some(*link);
             }
@@ -301,7 +301,7 @@ impl Ether {
         if let Output::Link(LinkEvent::Message { bytes, .. }) = &event {
             station.held_bytes -= bytes.len();
         }
-        if station.held_bytes <= UNTAKEN_BYTES_MAX {
+        if station.held_bytes <= UNREAD_BYTES_MAX {
             for link in core::mem::take(&mut self.stations[at].paused) {
                 self.handle(at, Input::Resume(link));
             }
@@ -318,20 +318,23 @@ impl Ether {
     ) {
         assert!(bytes.len() <= self.air.bytes_max);
         // Report `Sent` even if the value is then lost.
-        self.plan(1, ScheduledEvent::Tell { to: from, input: Input::Sent { connection } });
+        self.schedule(
+            1,
+            ScheduledEvent::DeliverInput { to: from, input: Input::Sent { connection } },
+        );
         if self.below(1_000) < self.air.lost_per_mille {
             return;
         }
         let wait_ms = self.air.latency_ms + self.below(self.air.jitter_ms + 1);
         for (to, connection) in to {
-            self.plan(wait_ms, ScheduledEvent::Value { to, connection, bytes: bytes.clone() });
+            self.schedule(wait_ms, ScheduledEvent::Value { to, connection, bytes: bytes.clone() });
         }
     }
 
     /// Returns the time of the next scheduled event or radio deadline.
     pub(crate) fn due(&self) -> Option<u64> {
         let radios = self.stations.iter().filter_map(|station| station.radio.deadline());
-        radios.chain(self.agenda.first_key_value().map(|(key, _)| key.0)).min()
+        radios.chain(self.scheduled.first_key_value().map(|(key, _)| key.0)).min()
     }
 
     /// Processes all events and deadlines up to `now_ms`.
@@ -342,10 +345,10 @@ impl Ether {
             assert!(still < 100_000, "busy without anything to do: {:?}", self.stations);
             self.now_ms = self.now_ms.max(due);
             while let Some(entry) =
-                self.agenda.first_entry().filter(|entry| entry.key().0 <= self.now_ms)
+                self.scheduled.first_entry().filter(|entry| entry.key().0 <= self.now_ms)
             {
                 let happening = entry.remove();
-                self.happen(happening);
+                self.run_event(happening);
             }
             for at in 0..self.stations.len() {
                 if self.stations[at].radio.deadline().is_some_and(|due| due <= self.now_ms) {
@@ -356,11 +359,11 @@ impl Ether {
         self.now_ms = self.now_ms.max(now_ms);
     }
 
-    fn happen(&mut self, happening: ScheduledEvent) {
-        match happening {
+    fn run_event(&mut self, event: ScheduledEvent) {
+        match event {
             ScheduledEvent::Value { to, connection, bytes } => self.arrive(to, connection, bytes),
-            ScheduledEvent::Tell { to, input } => self.handle(to, input),
-            ScheduledEvent::Sight { scanner } if self.stations[scanner].scans => {
+            ScheduledEvent::DeliverInput { to, input } => self.handle(to, input),
+            ScheduledEvent::ReportSightings { scanner } if self.stations[scanner].scans => {
                 let place = self.stations[scanner].place;
                 for at in (0..self.stations.len()).filter(|at| *at != scanner) {
                     if self.are_connected(scanner, at) {
@@ -377,9 +380,9 @@ impl Ether {
                     let (address, sighting) = (Address(address), advertisement::decode(bytes));
                     self.handle(scanner, Input::Sighted { address, sighting });
                 }
-                self.plan(100, ScheduledEvent::Sight { scanner });
+                self.schedule(100, ScheduledEvent::ReportSightings { scanner });
             }
-            ScheduledEvent::Sight { .. } => {}
+            ScheduledEvent::ReportSightings { .. } => {}
             ScheduledEvent::Connect { from, address } => {
                 let wanted = u64::from_le_bytes(address.0[..8].try_into().unwrap());
                 let place = self.stations[from].place;
@@ -394,7 +397,7 @@ impl Ether {
                     }
                     None => {
                         let input = Input::ConnectFailed { address };
-                        self.plan(1_000, ScheduledEvent::Tell { to: from, input });
+                        self.schedule(1_000, ScheduledEvent::DeliverInput { to: from, input });
                     }
                 }
             }

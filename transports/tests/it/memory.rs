@@ -11,7 +11,7 @@ fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-fn bad() -> Conditions {
+fn lossy_conditions() -> Conditions {
     Conditions {
         lost_per_mille: 300,
         held_back_per_mille: 300,
@@ -43,7 +43,7 @@ fn history(network: &mut Network, node: NodeId, until: Duration) -> Vec<(Duratio
 }
 
 fn run(seed: u64) -> Vec<(Duration, LinkEvent)> {
-    let (mut network, one, two, link) = two_nodes(seed, bad());
+    let (mut network, one, two, link) = two_nodes(seed, lossy_conditions());
     network.advance(seconds(5));
     for number in 0..20_u8 {
         network.send(seconds(5), one, link, &[number; 300]).unwrap();
@@ -52,7 +52,7 @@ fn run(seed: u64) -> Vec<(Duration, LinkEvent)> {
 }
 
 #[test]
-fn a_seed_fixes_everything_and_another_changes_it() {
+fn seed_determines_run() {
     assert_eq!(run(1), run(1));
     assert_ne!(run(1), run(2));
 }
@@ -60,7 +60,7 @@ fn a_seed_fixes_everything_and_another_changes_it() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
     #[test]
-    fn a_bad_radio_makes_messages_late_never_wrong(
+    fn lossy_network_delivers_messages_in_order(
         seed in any::<u64>(),
         lost_per_mille in 0_u16..900,
         held_back_per_mille in 0_u16..1000,
@@ -108,7 +108,7 @@ proptest! {
 }
 
 #[test]
-fn a_link_survives_a_short_separation_and_not_a_long_one() {
+fn link_survives_only_short_separation() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     assert!(matches!(network.next_event(seconds(1), two), Some(LinkEvent::Up(_))));
     network.set_place(seconds(2), two, 1);
@@ -129,7 +129,7 @@ fn a_link_survives_a_short_separation_and_not_a_long_one() {
 }
 
 #[test]
-fn a_handshake_that_is_cut_tells_nobody() {
+fn cut_handshake_emits_no_events() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     network.cut(Duration::ZERO, two, link, 10);
     network.advance(seconds(60));
@@ -139,7 +139,7 @@ fn a_handshake_that_is_cut_tells_nobody() {
 }
 
 #[test]
-fn no_link_with_oneself_or_nobody() {
+fn connect_rejects_self_and_unknown_node() {
     let mut network = Network::new(1, Conditions::default());
     let one = network.add_node();
     assert_eq!(network.connect(Duration::ZERO, one, one), Err(ConnectError::NoSuchPair));
@@ -147,7 +147,7 @@ fn no_link_with_oneself_or_nobody() {
 }
 
 #[test]
-fn the_window_is_full_until_the_other_end_takes_something() {
+fn window_stays_full_until_receiver_reads() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     let now = seconds(1);
     let mut accepted = 0;

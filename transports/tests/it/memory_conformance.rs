@@ -61,12 +61,12 @@ impl<const BAD: bool> Rig for MemoryRig<BAD> {
     }
 }
 
-mod quiet {
+mod lossless {
     use super::*;
     conformance_tests!(paused MemoryRig<false>);
 }
 
-mod bad {
+mod lossy {
     use super::*;
     conformance_tests!(paused MemoryRig<true>);
 }

@@ -28,11 +28,11 @@ pub const KEEP_ALIVE: Duration = Duration::from_secs(25);
 /// Receive timeout: a link that receives nothing for this long is closed.
 pub const SILENT: Duration = Duration::from_secs(80);
 /// Timeout for the handshake, and for flushing a closing link.
-const PATIENCE: Duration = Duration::from_secs(10);
+const OPEN_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A link's send queue and close request.
 #[derive(Debug)]
-struct Window {
+struct LinkControl {
     messages: mpsc::Sender<Vec<u8>>,
     closing: watch::Sender<bool>,
 }
@@ -43,7 +43,7 @@ struct Shared {
     events: mpsc::Sender<LinkEvent>,
     next: AtomicU64,
     /// The open links. The lock is never held across an await.
-    links: RwLock<HashMap<LinkId, Window>>,
+    links: RwLock<HashMap<LinkId, LinkControl>>,
     count: watch::Sender<usize>,
 }
 
@@ -127,7 +127,7 @@ impl Handle {
         open.into_iter().for_each(|link| self.close(link));
         let mut count = self.0.count.subscribe();
         // The wait cannot fail except by timing out, because this handle owns the sender.
-        drop(tokio::time::timeout(PATIENCE, count.wait_for(|count| *count == 0)).await);
+        drop(tokio::time::timeout(OPEN_CLOSE_TIMEOUT, count.wait_for(|count| *count == 0)).await);
     }
 }
 
@@ -138,17 +138,17 @@ impl Shared {
     }
 
     /// Registers a new link. Returns its id and the receivers of its send queue and close request.
-    fn begin(&self) -> (LinkId, mpsc::Receiver<Vec<u8>>, watch::Receiver<bool>) {
+    fn register_link(&self) -> (LinkId, mpsc::Receiver<Vec<u8>>, watch::Receiver<bool>) {
         let link = LinkId(self.next.fetch_add(1, Ordering::Relaxed));
         let (messages, inbox) = mpsc::channel(WINDOW_MAX);
-        let (closing, told) = watch::channel(false);
+        let (closing, close_requested) = watch::channel(false);
         let mut links = self.links.write().unwrap_or_else(PoisonError::into_inner);
-        links.insert(link, Window { messages, closing });
+        links.insert(link, LinkControl { messages, closing });
         self.count.send_replace(links.len());
-        (link, inbox, told)
+        (link, inbox, close_requested)
     }
 
-    fn end(&self, link: LinkId) {
+    fn remove_link(&self, link: LinkId) {
         let mut links = self.links.write().unwrap_or_else(PoisonError::into_inner);
         links.remove(&link);
         self.count.send_replace(links.len());

@@ -1,7 +1,7 @@
 //! Per-socket link task. After the handshake, the reader and writer run concurrently, so a peer
 //! that reads slowly does not block incoming messages.
 
-use crate::{KEEP_ALIVE, PATIENCE, SILENT, Shared};
+use crate::{KEEP_ALIVE, OPEN_CLOSE_TIMEOUT, SILENT, Shared};
 use futures::stream::SplitSink;
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_transports::limits::MESSAGE_BYTES_MAX;
@@ -23,8 +23,10 @@ pub(crate) async fn carry<S>(
     let (mut sink, mut stream) = socket.split();
     let opening = open(shared, &mut sink, &mut stream, initiator);
     // A failed handshake produces no events.
-    let Ok(Some((end, handshake_hash))) = timeout(PATIENCE, opening).await else { return };
-    let (link, messages, closing) = shared.begin();
+    let Ok(Some((end, handshake_hash))) = timeout(OPEN_CLOSE_TIMEOUT, opening).await else {
+        return;
+    };
+    let (link, messages, closing) = shared.register_link();
     on_up(link);
     let message_bytes_max = MESSAGE_BYTES_MAX;
     let info = LinkInfo { link, handshake_hash, initiator, message_bytes_max };
@@ -36,14 +38,14 @@ pub(crate) async fn carry<S>(
             reason = read(shared, link, &end, &mut stream) => reason,
             reason = write(&end, &mut sink, messages, closing) => reason,
         };
-        shared.end(link);
+        shared.remove_link(link);
         // Ignore a dropped event receiver.
         drop(shared.events.send(LinkEvent::Down { link, reason }).await);
     } else {
-        shared.end(link);
+        shared.remove_link(link);
     }
     // Do not wait indefinitely for the peer to confirm the close.
-    drop(timeout(PATIENCE, sink.close()).await);
+    drop(timeout(OPEN_CLOSE_TIMEOUT, sink.close()).await);
 }
 
 /// Performs the handshake. Returns `None` if it fails.
@@ -116,12 +118,12 @@ async fn write<S>(
 where
     S: Sink<Vec<u8>> + Unpin,
 {
-    let mut told = closing.clone();
+    let mut close_requested = closing.clone();
     // Limit the time that a closing link spends flushing its queue.
-    let patience = async move {
-        let is_told = told.wait_for(|told| *told).await.is_ok();
-        if is_told {
-            tokio::time::sleep(PATIENCE).await;
+    let flush_timeout = async move {
+        let is_closing = close_requested.wait_for(|told| *told).await.is_ok();
+        if is_closing {
+            tokio::time::sleep(OPEN_CLOSE_TIMEOUT).await;
         }
     };
     let writing = async {
@@ -135,13 +137,13 @@ where
                         Ok(message) => Some(message),
                         Err(_) => {
                             let goodbye = lock(end).goodbye();
-                            return say(sink, goodbye).await.unwrap_or(CloseReason::ClosedHere);
+                            return send_frame(sink, goodbye).await.unwrap_or(CloseReason::ClosedHere);
                         }
                     }
                 }
                 () = tokio::time::sleep(KEEP_ALIVE) => {
                     let frame = lock(end).keep_alive();
-                    match say(sink, frame).await {
+                    match send_frame(sink, frame).await {
                         Some(reason) => return reason,
                         None => continue,
                     }
@@ -164,13 +166,16 @@ where
     };
     tokio::select! {
         reason = writing => reason,
-        () = patience => CloseReason::ClosedHere,
+        () = flush_timeout => CloseReason::ClosedHere,
     }
 }
 
 /// Sends a frame. Returns `Exhausted` if there is none to send, and never completes if the socket
 /// fails.
-async fn say<S>(sink: &mut SplitSink<S, Vec<u8>>, frame: Option<Vec<u8>>) -> Option<CloseReason>
+async fn send_frame<S>(
+    sink: &mut SplitSink<S, Vec<u8>>,
+    frame: Option<Vec<u8>>,
+) -> Option<CloseReason>
 where
     S: Sink<Vec<u8>> + Unpin,
 {

@@ -29,7 +29,7 @@ proptest! {
     }
 
     #[test]
-    fn a_change_anywhere_is_refused_or_another_record(
+    fn random_mutation_is_rejected_or_differs(
         draft in generate::item(),
         at in any::<prop::sample::Index>(),
         mask in 1u8..,
@@ -46,7 +46,7 @@ proptest! {
     }
 
     #[test]
-    fn networks_round_trip(definition in generate::definition()) {
+    fn network_definitions_round_trip(definition in generate::definition()) {
         let network = Network::new(definition).unwrap();
         prop_assert_eq!(Network::decode(&network.encode()), Ok(network));
     }
@@ -64,7 +64,7 @@ proptest! {
     }
 
     #[test]
-    fn hostile_bytes_never_panic(
+    fn decoding_random_bytes_never_panics(
         tag in 0u8..10,
         version in 0u8..3,
         rest in prop::collection::vec(any::<u8>(), 0..600),

@@ -112,7 +112,7 @@ pub(crate) fn estimate(a: &[u8], b: &[u8]) -> u64 {
 }
 
 /// Generates `count` pseudo-random set elements from the seed `salt`.
-fn made_up(salt: u64, count: u64) -> Vec<Element> {
+fn random_elements(salt: u64, count: u64) -> Vec<Element> {
     let element = |at: u64| {
         let value = mix(salt << 32 | at);
         (1 + mix(value) % (P - 1), ((value & 0xffff_ffff) as u32).max(1))
@@ -162,7 +162,7 @@ pub(crate) fn build() -> Value {
     let places = authors.map(|author| {
         json!({ "author": tag(author), "check": check(author), "places": places(author, 1024) })
     });
-    let common = made_up(1, 12);
+    let common = random_elements(1, 12);
     let mut changed = common.clone();
     changed[3].1 ^= 0x55;
     changed[7].1 = 1;
@@ -175,8 +175,8 @@ pub(crate) fn build() -> Value {
         row("the least and the greatest against none", &extremes, &[], 8),
         row("changed here, there, and held by one side only", &fewer, &changed, 24),
         row("equal", &common, &common, 8),
-        row("24 against 24 others", &made_up(2, 24), &made_up(3, 24), 120),
-        row("2 against 400 others", &made_up(4, 2), &made_up(5, 400), 4),
+        row("24 against 24 others", &random_elements(2, 24), &random_elements(3, 24), 120),
+        row("2 against 400 others", &random_elements(4, 2), &random_elements(5, 400), 4),
     ];
     json!({ "places": places, "sets": rows })
 }

@@ -1,7 +1,7 @@
 //! Tests of payment acceptance when the payee holds other entries of the payer, or lacks the
 //! preceding ones.
 
-use super::{Scene, not_now, payee, refuse};
+use super::{Fixture, not_now, payee, refuse};
 use crate::world::{
     A, Node, Writer, amount, author, certificate, checkpoint_with, grant, grant_with, names,
 };
@@ -27,12 +27,12 @@ fn live(serial: u16, total: u64, settled: u64) -> List<LiveGrant, 17> {
 }
 
 /// Sets a checkpoint's settled frontier to `last`, with a carry window of 40 entries after it.
-fn reaches(record: &mut Checkpoint, last: &Claim) {
+fn set_frontier(record: &mut Checkpoint, last: &Claim) {
     record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
     record.carry_to = last.sequence() + 40;
 }
 
-fn judge_with(scene: &Scene, held: &[Claim]) -> Judgement {
+fn judge_with(scene: &Fixture, held: &[Claim]) -> Judgement {
     let case = Case {
         replica: &scene.node.replica,
         shelf: &scene.node.shelf,
@@ -47,14 +47,14 @@ fn judge_with(scene: &Scene, held: &[Claim]) -> Judgement {
 }
 
 #[test]
-fn behind_the_frontier_alone_only_a_complete_checkpoint_does() {
+fn only_complete_checkpoint_replaces_previous_header() {
     for (is_complete, expected) in
         [(false, not_now(DeferReason::MissingPrevious)), (true, accept(1))]
     {
-        let mut scene = Scene::new();
+        let mut scene = Fixture::new();
         let first = Writer::new(A, 1).pay(20).claim;
-        scene = scene.knows(&[checkpoint_with(author(A, 1), 1, |record| {
-            reaches(record, &first);
+        scene = scene.with_items(&[checkpoint_with(author(A, 1), 1, |record| {
+            set_frontier(record, &first);
             record.live = live(1, 20, 20);
             record.salt = marked([7; 16], is_complete);
             assert_eq!(record.is_complete(), is_complete);
@@ -69,12 +69,12 @@ fn behind_the_frontier_alone_only_a_complete_checkpoint_does() {
 }
 
 #[test]
-fn a_grant_that_begins_later_needs_a_checkpoint_that_reaches_it() {
+fn later_grant_needs_checkpoint_up_to_its_start() {
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..3).map(|_| payer.pay(10)).collect();
     let later = |grant: &mut hundi_ledger::record::grant::Grant| grant.first_sequence = 3;
     let records = [certificate(A, 1, &[]), grant(payer.id, 0), grant_with(payer.id, 2, later)];
-    let mut scene = Scene::new();
+    let mut scene = Fixture::new();
     scene.node = Node::with(&records);
     scene.entry = payer.sign(payer.next(Kind::PAYMENT, 2, 50), b"").entry;
     scene.previous = Some(written[2].entry.verified_header());
@@ -82,8 +82,8 @@ fn a_grant_that_begins_later_needs_a_checkpoint_that_reaches_it() {
     for (number, last, expected) in
         [(1, 1, not_now(DeferReason::MissingPrevious)), (2, 2, accept(2))]
     {
-        scene = scene.knows(&[checkpoint_with(payer.id, number, |record| {
-            reaches(record, &written[last].claim);
+        scene = scene.with_items(&[checkpoint_with(payer.id, number, |record| {
+            set_frontier(record, &written[last].claim);
         })]);
         assert_eq!(scene.judge(), expected, "up to {last}");
     }
@@ -92,7 +92,7 @@ fn a_grant_that_begins_later_needs_a_checkpoint_that_reaches_it() {
 /// The payee holds a payment at sequence 0, but the bank's checkpoint has passed that number
 /// without listing it, or lists a different entry.
 #[test]
-fn nothing_is_taken_beside_a_payment_that_the_bank_does_not_know() {
+fn held_payment_unknown_to_bank_defers_new_payments() {
     let mut payer = Writer::new(A, 1);
     let mut clone = payer.clone();
     let held = clone.pay(5);
@@ -103,8 +103,8 @@ fn nothing_is_taken_beside_a_payment_that_the_bank_does_not_know() {
         last = payer.append(Kind::GRANT_REQUEST, 1, 0, b"");
     }
     let scene = |named: &[(&Claim, Outcome)]| {
-        let mut scene = Scene::new().knows(&[checkpoint_with(author(A, 1), 1, |record| {
-            reaches(record, &last.claim);
+        let mut scene = Fixture::new().with_items(&[checkpoint_with(author(A, 1), 1, |record| {
+            set_frontier(record, &last.claim);
             record.live = live(1, 20, 20);
             record.names = names(named);
         })]);
@@ -132,9 +132,9 @@ fn nothing_is_taken_beside_a_payment_that_the_bank_does_not_know() {
 /// Invariant I3 (solvency) at the payee: settled, held and new payments together must fit the
 /// grant's limit.
 #[test]
-fn what_is_settled_and_held_leaves_the_rest_of_the_limit() {
+fn settled_and_held_payments_count_against_limit() {
     let scene = |settled| {
-        Scene::new().knows(&[checkpoint_with(author(A, 1), 1, |record| {
+        Fixture::new().with_items(&[checkpoint_with(author(A, 1), 1, |record| {
             record.live = live(1, 0, settled);
         })])
     };
@@ -147,24 +147,24 @@ fn what_is_settled_and_held_leaves_the_rest_of_the_limit() {
 }
 
 #[test]
-fn a_number_at_which_the_bank_names_another_entry_is_taken() {
-    let writer = Scene::new().payer;
+fn conflict_with_checkpointed_entry_is_refused() {
+    let writer = Fixture::new().payer;
     let named = |header: Header| {
         let claim = writer.sign(header, b"").claim;
         checkpoint_with(writer.id, 1, |record| {
             record.names = names(&[(&claim, Outcome::Settled)]);
         })
     };
-    let here = Scene::new().knows(&[named(writer.next(Kind::PAYMENT, 1, 51))]);
+    let here = Fixture::new().with_items(&[named(writer.next(Kind::PAYMENT, 1, 51))]);
     assert_eq!(here.judge(), refuse(RefusedContradiction));
-    let before = Scene::new().knows(&[named(Writer::new(A, 1).next(Kind::PAYMENT, 1, 21))]);
+    let before = Fixture::new().with_items(&[named(Writer::new(A, 1).next(Kind::PAYMENT, 1, 21))]);
     assert_eq!(before.judge(), refuse(RefusedContradiction));
 }
 
 /// A relay receives a payment below the settled frontier that the checkpoint does not list. It
 /// caches the payment as double-spend evidence if the checkpoint is marked complete.
 #[test]
-fn silence_of_a_complete_checkpoint_is_evidence() {
+fn payment_omitted_from_complete_checkpoint_is_cached() {
     let mut payer = Writer::new(A, 1);
     let payment = payer.clone().pay(30);
     let chain: Vec<_> = (0..70).map(|_| payer.pay(1)).collect();
@@ -176,36 +176,36 @@ fn silence_of_a_complete_checkpoint_is_evidence() {
         (29, false, Status::Cached),
     ] {
         let checkpoint = checkpoint_with(payer.id, 1, |record| {
-            reaches(record, last);
+            set_frontier(record, last);
             record.live = live(1, total, total);
             record.salt = marked([7; 16], is_complete);
         });
         let records = [certificate(A, 1, &[]), grant(payer.id, 0), grant(payer.id, 1), checkpoint];
         let mut node = Node::with(&records);
-        assert_eq!(node.take(&payment.bytes), Some(expected), "{total}, {is_complete}");
+        assert_eq!(node.ingest(&payment.bytes), Some(expected), "{total}, {is_complete}");
     }
 }
 
 /// An author that renews its limit often has many grants that can no longer be spent but are still
 /// in their claim period.
 #[test]
-fn a_seventeenth_grant_drops_no_payment_under_the_first() {
+fn seventeenth_grant_keeps_payment_under_first() {
     let mut payer = Writer::new(A, 1);
     let mut node = Node::with(&[certificate(A, 1, &[]), grant(payer.id, 0), grant(payer.id, 1)]);
-    assert_eq!(node.take(&payer.pay(10).bytes), Some(Status::Stored));
+    assert_eq!(node.ingest(&payer.pay(10).bytes), Some(Status::Stored));
     let serials = 2..=GRANTS_PER_AUTHOR_MAX as u16 + 1;
     for serial in serials {
-        let _ = node.take(&grant(payer.id, serial));
+        let _ = node.ingest(&grant(payer.id, serial));
     }
     assert_eq!(node.core(&payer.id), [0]);
     // Beyond `GRANTS_HELD_MAX` the oldest grants are dropped, whatever the arrival order.
     let mut other = node.clone();
     let more = GRANTS_PER_AUTHOR_MAX as u16 + 2..=GRANTS_HELD_MAX as u16 + 9;
     for serial in more.clone() {
-        let _ = node.take(&grant(payer.id, serial));
+        let _ = node.ingest(&grant(payer.id, serial));
     }
     for serial in more.rev() {
-        let _ = other.take(&grant(payer.id, serial));
+        let _ = other.ingest(&grant(payer.id, serial));
     }
     assert_eq!(node.author(&payer.id).unwrap().grants().count(), GRANTS_HELD_MAX + 1);
     assert_eq!((node.core(&payer.id), node.digest()), (vec![], other.digest()));

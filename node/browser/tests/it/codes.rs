@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 /// Scans a payment's QR codes from `from` into `to` until the payment is recognised. Returns the
 /// final progress and the number of codes scanned.
-fn hold(from: &mut Page, to: &mut Page, id: &str) -> (ScanProgress, usize) {
+fn scan_codes(from: &mut Page, to: &mut Page, id: &str) -> (ScanProgress, usize) {
     let shown: Codes = from.get(&format!("/v1/payments/{id}/codes"));
     assert!(!shown.codes.is_empty());
     let mut read = 0;
@@ -23,7 +23,7 @@ fn hold(from: &mut Page, to: &mut Page, id: &str) -> (ScanProgress, usize) {
 }
 
 #[test]
-fn a_payment_goes_from_screen_to_camera_and_back() {
+fn qr_payment_and_receipt_round_trip() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
     let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi's Tea");
@@ -43,7 +43,7 @@ fn a_payment_goes_from_screen_to_camera_and_back() {
         assert!(!paid.resumed && again.resumed && again.id == paid.id);
 
         // A payee at the same bank needs only two of the three codes.
-        let (heard, read) = hold(&mut asha, &mut ravi, &paid.id);
+        let (heard, read) = scan_codes(&mut asha, &mut ravi, &paid.id);
         assert_eq!((heard.payment.as_ref(), read), (Some(&paid.id), 2));
         let payment: Payment = ravi.get(&format!("/v1/payments/{}", paid.id));
         assert_eq!((payment.state.as_str(), payment.name.as_deref()), ("received", Some("Asha")));
@@ -65,7 +65,7 @@ fn a_payment_goes_from_screen_to_camera_and_back() {
 }
 
 #[test]
-fn a_code_for_somebody_else_and_other_texts_change_nothing() {
+fn scanning_unrelated_codes_records_no_payment() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
     let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi");
@@ -85,7 +85,7 @@ fn a_code_for_somebody_else_and_other_texts_change_nothing() {
 }
 
 #[test]
-fn route_is_chosen_for_a_link_and_bad_queries_name_their_cause() {
+fn route_query_returns_choice_or_descriptive_error() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
     let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi's Tea");

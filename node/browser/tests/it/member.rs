@@ -9,7 +9,7 @@ const ASHA: &str = "AAAAAAAAAAAAAAAAAAAAAAAAAA";
 const RAVI: &str = "ABAAAAAAAAAAAAAAAAAAAAAAAA";
 
 #[test]
-fn stopped_at_any_byte_it_forgets_nothing_that_it_said() {
+fn crash_at_any_log_byte_pays_exactly_once() {
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));
     let request: Request = ravi.post("/v1/requests", json!({ "amount_minor": 900 }));
@@ -31,7 +31,7 @@ fn stopped_at_any_byte_it_forgets_nothing_that_it_said() {
 }
 
 #[test]
-fn a_long_life_stays_small_and_opens_between_any_two_writes() {
+fn log_compaction_bounds_size_and_survives_crash() {
     let mut gateway = Gateway::new();
     let mut ravi = gateway.join(RAVI, 100_000, "Ravi");
     for number in 0..5_000 {
@@ -50,7 +50,7 @@ fn a_long_life_stays_small_and_opens_between_any_two_writes() {
 }
 
 #[test]
-fn a_restored_copy_that_meets_its_own_newer_payment_signs_nothing_more() {
+fn stale_restored_copy_stops_signing_after_sync() {
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));
     let requests: Vec<Request> =
@@ -65,7 +65,7 @@ fn a_restored_copy_that_meets_its_own_newer_payment_signs_nothing_more() {
 }
 
 #[test]
-fn a_damaged_memory_signs_nothing() {
+fn corrupt_log_disables_wallet() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join(ASHA, 100_000, "Asha");
     let middle = asha.files[0].len() / 2;
@@ -76,7 +76,7 @@ fn a_damaged_memory_signs_nothing() {
 }
 
 #[test]
-fn a_wrong_clock_is_known_and_allowed_for() {
+fn clock_offset_persists_and_is_applied() {
     use hundi_api::people::Phone;
     use hundi_browser::call::CallKind;
     let mut gateway = Gateway::new();

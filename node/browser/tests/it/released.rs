@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 /// Returns the phone's balance and history as JSON.
-fn told(page: &mut Page) -> Value {
+fn wallet_snapshot(page: &mut Page) -> Value {
     let (balance, history): (Balance, History) = (page.get("/v1/balance"), page.get("/v1/history"));
     json!({ "balance": balance, "history": history })
 }
 
 #[test]
-fn a_stored_phone_opens_as_it_was_and_goes_on() {
+fn released_wallet_logs_open_and_can_pay() {
     let mut gateway = Gateway::new();
     if let Some(dir) = std::env::var_os("KEEP") {
         let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
@@ -24,7 +24,7 @@ fn a_stored_phone_opens_as_it_was_and_goes_on() {
         let _paid: Paid = asha.post("/v1/payments", json!({ "uri": request.uri }));
         let dir = Path::new(&dir);
         std::fs::write(dir.join("phone"), asha.files.concat()).unwrap();
-        std::fs::write(dir.join("phone.json"), told(&mut asha).to_string()).unwrap();
+        std::fs::write(dir.join("phone.json"), wallet_snapshot(&mut asha).to_string()).unwrap();
     }
     let mut found = 0;
     let releases = concat!(env!("CARGO_MANIFEST_DIR"), "/../../testnet/released");
@@ -35,7 +35,7 @@ fn a_stored_phone_opens_as_it_was_and_goes_on() {
         let mut asha = Page::open([file, Vec::new()]);
         let was = std::fs::read_to_string(release.join("phone.json")).unwrap();
         let was: Value = serde_json::from_str(&was).unwrap();
-        let (is, was) = (told(&mut asha), was);
+        let (is, was) = (wallet_snapshot(&mut asha), was);
         // Newer releases may add fields, so compare only those in the fixture.
         for (field, value) in was["balance"].as_object().unwrap() {
             assert_eq!(&is["balance"][field], value, "{field}");

@@ -46,7 +46,7 @@ impl Engine {
             guests.extend(expired.is_guest.then_some(author));
         }
         self.retention.add_tombstones(step, self.relay.replica_mut(), &receipts);
-        self.forget(step, guests);
+        self.delete_authors(step, guests);
     }
 
     /// Selects the authors to evict if this village node holds more than `threshold`.
@@ -56,9 +56,9 @@ impl Engine {
         if !self.links.has_village() || held <= threshold || !self.retention.evicting.is_empty() {
             return;
         }
-        step.reached(Cap::VillageAuthors);
+        step.limit_reached(Cap::VillageAuthors);
         let pinned = self.pinned();
-        let authors = replica.authors().filter(|it| !pinned.contains(it) && !self.is_alert(it));
+        let authors = replica.authors().filter(|it| !pinned.contains(it) && !self.has_alert(it));
         let mut ranked: Vec<_> = authors.map(|it| (replica.eviction_rank(it, step), *it)).collect();
         ranked.order_by(|ranked| *ranked);
         let excess = ranked.into_iter().take(held - VILLAGE_AUTHORS_MAX);
@@ -70,16 +70,16 @@ impl Engine {
     pub(super) fn evict(&mut self, step: &mut Step<'_>) {
         self.plan_evictions(step, 2 * VILLAGE_AUTHORS_MAX);
         let page = take_page(&mut self.retention.evicting);
-        self.forget(step, page);
+        self.delete_authors(step, page);
     }
 
-    fn forget(&mut self, step: &mut Step<'_>, authors: Vec<AuthorId>) {
+    fn delete_authors(&mut self, step: &mut Step<'_>, authors: Vec<AuthorId>) {
         if authors.is_empty() {
             return;
         }
         let pinned = self.pinned();
         for author in authors {
-            if !pinned.contains(&author) && !self.is_alert(&author) {
+            if !pinned.contains(&author) && !self.has_alert(&author) {
                 let changes = self.relay.replica_mut().forget(author, step);
                 self.store(step, changes);
             }
@@ -90,11 +90,11 @@ impl Engine {
     /// mailbox's users.
     fn pinned(&self) -> BTreeSet<AuthorId> {
         let of_wallet = self.wallet.iter().flat_map(Wallet::authors);
-        let of_box = self.post.iter().flat_map(Mailbox::authors);
+        let of_box = self.mailbox.iter().flat_map(Mailbox::authors);
         of_wallet.chain(of_box).chain(self.links.proven_keys()).collect()
     }
 
-    fn is_alert(&self, author: &AuthorId) -> bool {
+    fn has_alert(&self, author: &AuthorId) -> bool {
         self.replica().alert(author).next().is_some()
     }
 }

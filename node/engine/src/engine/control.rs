@@ -23,10 +23,10 @@ impl Engine {
         if self.failed {
             return Outputs::default();
         }
-        self.run_step(now_ms, entropy, shelf, |engine, step| engine.obey(step, control))
+        self.run_step(now_ms, entropy, shelf, |engine, step| engine.apply_control(step, control))
     }
 
-    fn obey(&mut self, step: &mut Step<'_>, control: Control) {
+    fn apply_control(&mut self, step: &mut Step<'_>, control: Control) {
         let replica = self.relay.replica();
         match control {
             Control::Filter { bank, full_sync } => {
@@ -39,7 +39,9 @@ impl Engine {
             Control::ProveGateway { link, certificate, signature } => {
                 self.links.prove_gateway(step, link, certificate, signature);
             }
-            Control::Deliver { payee, entry } => self.links.address(step, replica, payee, entry),
+            Control::Deliver { payee, entry } => {
+                self.links.route_payment(step, replica, payee, entry)
+            }
             Control::Restored { at } => self.links.restored_at = Some(at),
             Control::ForgetNames { authors } => {
                 authors.into_iter().for_each(|author| self.relay.forget_names(step, author));
@@ -132,7 +134,7 @@ impl Engine {
             alerts_as_of: self.mesh_state.alerts_as_of,
             carried_bytes: self.links.carrier.used(now),
             payers_waiting: self.links.carrier.waiting(now, replica, &self.own_keys()),
-            limits_reached: self.caps.with(replica),
+            limits_reached: self.caps.snapshot(replica),
             ..MeshStatus::default()
         };
         self.links.count_peers(replica, &mut status);

@@ -21,15 +21,15 @@ impl Engine {
     ) -> Option<T> {
         let wallet = self.wallet.as_mut()?;
         let done = act(wallet, step, self.relay.replica());
-        wallet.keep_names(step, self.relay.replica());
-        for errand in wallet.take_errands() {
-            self.run(step, errand);
+        wallet.store_new_names(step, self.relay.replica());
+        for errand in wallet.take_effects() {
+            self.run_effect(step, errand);
         }
         Some(done)
     }
 
     /// Like `with_wallet`, for user commands: fails with `NoKeys` if there is no wallet.
-    pub(super) fn ask_wallet<T, E: From<WalletUnavailable>>(
+    pub(super) fn try_with_wallet<T, E: From<WalletUnavailable>>(
         &mut self,
         step: &mut Step<'_>,
         act: impl FnOnce(&mut Wallet, &mut Step<'_>, &Replica) -> Result<T, E>,
@@ -43,14 +43,14 @@ impl Engine {
     }
 
     /// Returns whether an encoded item is an entry that pays this device.
-    pub(super) fn is_paid_by(&mut self, step: &Step<'_>, item: &[u8]) -> bool {
+    pub(super) fn pays_this_device(&mut self, step: &Step<'_>, item: &[u8]) -> bool {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network(), item) else { return false };
         let Some(wallet) = &mut self.wallet else { return false };
         wallet.open_entry(self.relay.replica(), step, &entry).is_some()
     }
 
     /// Sends this device's name card to `payee`, if a payment to that payee is still open.
-    pub(super) fn show_card(&self, step: &mut Step<'_>, payee: AuthorId) {
+    pub(super) fn send_card_if_paying(&self, step: &mut Step<'_>, payee: AuthorId) {
         if self.wallet.as_ref().is_some_and(|wallet| wallet.is_paying(&payee)) {
             self.send_card(step, payee);
         }
@@ -58,16 +58,16 @@ impl Engine {
 
     fn send_card(&self, step: &mut Step<'_>, to: AuthorId) {
         if let Some(card) = self.wallet.as_ref().and_then(Wallet::own_card) {
-            self.links.say_to(step, to, &[&[TAG_ITEM], &card[..]].concat());
+            self.links.send_to_peer(step, to, &[&[TAG_ITEM], &card[..]].concat());
         }
     }
 
-    fn run(&mut self, step: &mut Step<'_>, errand: WalletEffect) {
-        match errand {
+    fn run_effect(&mut self, step: &mut Step<'_>, effect: WalletEffect) {
+        match effect {
             WalletEffect::Carry { key, item, bytes, source } => {
                 let (status, _) = self.apply(step, item, source);
                 if !status.is_new() {
-                    step.keep_item(key, bytes);
+                    step.put_wallet_item(key, bytes);
                     self.forward(step, key, source);
                 }
             }
@@ -77,24 +77,24 @@ impl Engine {
             }
             WalletEffect::Offer(id) => {
                 if let Some(offer) = self.offer(step, &id) {
-                    self.links.say_to_all(step, &offer);
+                    self.links.broadcast(step, &offer);
                 }
-                self.post_at_boxes(step, &id);
+                self.submit_to_boxes(step, &id);
                 if let Some(payee) = self.wallet.as_ref().and_then(|wallet| wallet.payee_of(&id)) {
-                    self.show_card(step, payee);
+                    self.send_card_if_paying(step, payee);
                 }
             }
             WalletEffect::Answered(id) => {
-                self.tell_boxes_of(step, &id);
+                self.acknowledge_to_boxes(step, &id);
                 // The payer may have scanned a request that did not include this device's name.
                 if let Some(payer) = self.wallet.as_ref().and_then(|it| it.accepted_from(&id)) {
                     self.send_card(step, payer);
                 }
             }
             WalletEffect::Reply { link, reply } => {
-                self.links.say(step, link, &Message::Reply(reply))
+                self.links.send_message(step, link, &Message::Reply(reply))
             }
-            WalletEffect::AnswerSoon(link) => self.links.answer_soon(step.now_ms, link),
+            WalletEffect::SyncSoon(link) => self.links.sync_soon(step.now_ms, link),
         }
     }
 }

@@ -31,7 +31,7 @@ impl Engine {
         kind: LinkKind,
     ) {
         let link = Link::new(step.now_ms, handshake_hash, initiator, kind);
-        if !self.links.up(step, self.relay.replica(), id, link) || kind == LinkKind::Payment {
+        if !self.links.add_link(step, self.relay.replica(), id, link) || kind == LinkKind::Payment {
             return;
         }
         let wallet = self.wallet.as_ref().filter(|_| self.config.prove_links);
@@ -56,33 +56,33 @@ impl Engine {
     pub(super) fn start_session(&mut self, step: &mut Step<'_>, id: LinkId) {
         let outs = self.links.start_session(step, self.relay.replica(), id);
         self.choose_offers(step, id);
-        self.go_on(step, id, outs);
+        self.run_session_outputs(step, id, outs);
     }
 
-    pub(super) fn tell(
+    pub(super) fn send_notification(
         &mut self,
         step: &mut Step<'_>,
         id: LinkId,
         items: Vec<Vec<u8>>,
     ) -> Option<u64> {
-        let (told, outs) = self.links.tell(step, self.relay.replica(), id, items)?;
-        self.go_on(step, id, outs);
+        let (told, outs) = self.links.send_notification(step, self.relay.replica(), id, items)?;
+        self.run_session_outputs(step, id, outs);
         Some(told)
     }
 
-    pub(super) fn hear(&mut self, step: &mut Step<'_>, id: LinkId, bytes: &[u8]) {
-        match self.links.hear(step, self.relay.replica(), id, bytes) {
-            Some(PeerMessage::Session(outs)) => self.go_on(step, id, outs),
-            Some(PeerMessage::Item(item)) => self.take_from(step, id, &item),
-            Some(PeerMessage::PassedOver { item, is_early })
-                if is_early || self.is_paid_by(step, &item) =>
+    pub(super) fn handle_message(&mut self, step: &mut Step<'_>, id: LinkId, bytes: &[u8]) {
+        match self.links.handle_message(step, self.relay.replica(), id, bytes) {
+            Some(PeerMessage::Session(outs)) => self.run_session_outputs(step, id, outs),
+            Some(PeerMessage::Item(item)) => self.ingest_from_link(step, id, &item),
+            Some(PeerMessage::Skipped { item, is_early })
+                if is_early || self.pays_this_device(step, &item) =>
             {
-                self.take_from(step, id, &item);
+                self.ingest_from_link(step, id, &item);
             }
-            Some(PeerMessage::Offer(offer)) => self.hear_offer(step, id, offer),
-            Some(PeerMessage::Posted(posted)) => self.hear_page(step, id, posted),
+            Some(PeerMessage::Offer(offer)) => self.handle_offer(step, id, offer),
+            Some(PeerMessage::Mailbox(posted)) => self.handle_mailbox_request(step, id, posted),
             Some(PeerMessage::Proved(author)) => {
-                self.show_card(step, author);
+                self.send_card_if_paying(step, author);
                 self.offer_settled(step, id, author);
                 self.watch_neighbours(step);
             }
@@ -95,21 +95,23 @@ impl Engine {
                 self.start_session(step, id);
             }
             Some(PeerMessage::Restored(at)) if at != self.mesh_state.resubmitted_for => {
-                self.links.answer_soon(step.now_ms, id);
+                self.links.sync_soon(step.now_ms, id);
             }
             Some(PeerMessage::Card { payer, sealed }) => {
                 let card = self.wallet.as_ref().and_then(|it| it.open_card(&payer, &sealed));
-                card.into_iter().for_each(|card| _ = self.take(step, &card, Source::Local));
+                card.into_iter().for_each(|card| _ = self.ingest(step, &card, Source::Local));
             }
             Some(PeerMessage::NotNow { entry, reason }) => {
                 self.with_wallet(step, |wallet, step, replica| {
-                    wallet.not_now_arrived(step, replica, &entry, reason);
+                    wallet.handle_deferral(step, replica, &entry, reason);
                 });
-                if let Some(payee) = self.page_at(id) {
-                    self.with_post(step, |post, round| post.not_now(round, payee, entry, reason));
+                if let Some(payee) = self.web_wallet_at(id) {
+                    self.with_mailbox(step, |mailbox, context| {
+                        mailbox.handle_deferral(context, payee, entry, reason)
+                    });
                 }
             }
-            None | Some(PeerMessage::PassedOver { .. } | PeerMessage::Restored(_)) => {}
+            None | Some(PeerMessage::Skipped { .. } | PeerMessage::Restored(_)) => {}
         }
         self.choose_offers(step, id);
     }
@@ -117,21 +119,21 @@ impl Engine {
     /// Selects what the session offers, as soon as its peer is known to be a gateway or from
     /// another village.
     fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
-        if self.links.awaits_choice(id) {
-            self.links.choose(step, self.relay.replica(), id, &self.own_keys());
+        if self.links.needs_offers(id) {
+            self.links.select_offers(step, self.relay.replica(), id, &self.own_keys());
         }
     }
 
     fn watch_neighbours(&mut self, step: &mut Step<'_>) {
-        let villagers = self.post.iter().flat_map(Mailbox::villagers);
+        let villagers = self.mailbox.iter().flat_map(Mailbox::villagers);
         self.links.watch_neighbours(step, self.relay.replica(), villagers);
     }
 
     /// Executes the outputs of a sync session, in order.
-    fn go_on(&mut self, step: &mut Step<'_>, id: LinkId, outs: Vec<Out>) {
+    fn run_session_outputs(&mut self, step: &mut Step<'_>, id: LinkId, outs: Vec<Out>) {
         for out in outs {
             match out {
-                Out::Send(message) => self.links.speak(step, id, message),
+                Out::Send(message) => self.links.send_turn(step, id, message),
                 Out::SendItem(key) => {
                     self.links.mark_busy(id);
                     let is_own = self.is_own(&key);
@@ -139,7 +141,7 @@ impl Engine {
                 }
                 Out::Received(item) => {
                     self.links.mark_busy(id);
-                    self.take_from(step, id, &item);
+                    self.ingest_from_link(step, id, &item);
                 }
                 Out::Done { in_sync } => self.session_done(step, id, in_sync),
             }
@@ -149,7 +151,7 @@ impl Engine {
     /// Finishes a sync session: records which payments the peer now carries, pushes items that
     /// sessions omit, and renews the offline limit if due.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
-        let (replica, was_met) = (self.relay.replica(), self.links.is_met(id));
+        let (replica, was_met) = (self.relay.replica(), self.links.has_synced(id));
         let own_bank = self.own_author().filter(|_| in_sync).map(|own| own.bank);
         if let Some(bank) = own_bank.filter(|_| self.links.has_all_alerts(replica, id)) {
             let alerts_as_of = Some(replica.bank_time(bank)).filter(|time| *time > 0);
@@ -159,7 +161,7 @@ impl Engine {
         let peer = self.links.proven_peer(replica, id);
         if let Some(peer) = peer.filter(|_| !compared.is_empty()) {
             self.with_wallet(step, |wallet, step, replica| {
-                wallet.all_carried(step, replica, peer, &compared);
+                wallet.record_carrier(step, replica, peer, &compared);
             });
         }
         if self.links.is_scoped_to_self(id) {
@@ -169,7 +171,7 @@ impl Engine {
             self.links.push(step, self.relay.replica(), id, &self.own_keys());
         }
         if !was_met {
-            self.village_meets(step, id);
+            self.flush_box_messages(step, id);
             if self.links.has_village() {
                 self.watch_neighbours(step);
             }
@@ -189,7 +191,7 @@ impl Engine {
         let restore = restore.filter(|at| *at != self.mesh_state.resubmitted_for);
         own.extend(restore.iter().flat_map(|_| wallet.kept_keys()));
         match (self.links.push(step, replica, id, &own), restore) {
-            (true, Some(_)) => self.links.answer_soon(step.now_ms, id),
+            (true, Some(_)) => self.links.sync_soon(step.now_ms, id),
             (false, Some(resubmitted_for)) => {
                 self.mesh_state.update(step, MeshState { resubmitted_for, ..self.mesh_state });
             }
@@ -197,30 +199,30 @@ impl Engine {
         }
     }
 
-    fn take_from(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {
+    fn ingest_from_link(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {
         self.links.charge_download(step.now(), id, item);
-        let published = self.take(step, item, Source::Link(id));
+        let published = self.ingest(step, item, Source::Link(id));
         self.links.answer_guest_entry(step, self.relay.replica(), id, item);
-        self.links.judge(step, self.relay.replica(), id, published);
+        self.links.score_item(step, self.relay.replica(), id, published);
     }
 
-    pub(super) fn take_offer(
+    pub(super) fn ingest_offer(
         &mut self,
         step: &mut Step<'_>,
         id: LinkId,
         offer: &Offer,
     ) -> Published {
         for record in offer.records.iter() {
-            self.take_from(step, id, record);
+            self.ingest_from_link(step, id, record);
         }
         let published = match Item::decode(&self.network(), &offer.entry) {
             Ok(entry @ Item::Entry(_)) => {
                 let how = OfferContext { offered: true, previous: offer.previous.clone() };
-                self.take_item(step, entry, how, Source::Link(id))
+                self.ingest_item(step, entry, how, Source::Link(id))
             }
             _ => Published::Invalid,
         };
-        self.links.judge(step, self.relay.replica(), id, published);
+        self.links.score_item(step, self.relay.replica(), id, published);
         published
     }
 }

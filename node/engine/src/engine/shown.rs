@@ -137,12 +137,12 @@ impl Engine {
     /// Returns whether this node is a village hub (box), which accepts [`crate::LinkKind::Post`]
     /// links from web wallets.
     pub fn is_box(&self) -> bool {
-        self.post.is_some()
+        self.mailbox.is_some()
     }
 
     /// Returns the number of payments waiting in this hub's mailbox for their payees.
     pub fn letters_waiting(&self) -> usize {
-        self.post.as_ref().map_or(0, Mailbox::waiting)
+        self.mailbox.as_ref().map_or(0, Mailbox::waiting)
     }
 
     /// Returns the peers of all open links.

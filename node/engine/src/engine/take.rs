@@ -27,14 +27,19 @@ pub(super) struct OfferContext {
 }
 
 impl Engine {
-    pub(super) fn take(&mut self, step: &mut Step<'_>, bytes: &[u8], source: Source) -> Published {
+    pub(super) fn ingest(
+        &mut self,
+        step: &mut Step<'_>,
+        bytes: &[u8],
+        source: Source,
+    ) -> Published {
         match Item::decode(&self.network(), bytes) {
-            Ok(item) => self.take_item(step, item, OfferContext::default(), source),
+            Ok(item) => self.ingest_item(step, item, OfferContext::default(), source),
             Err(_) => Published::Invalid,
         }
     }
 
-    pub(super) fn take_item(
+    pub(super) fn ingest_item(
         &mut self,
         step: &mut Step<'_>,
         item: Item,
@@ -42,16 +47,16 @@ impl Engine {
         source: Source,
     ) -> Published {
         let taken = match item {
-            Item::Entry(entry) => self.take_entry(step, entry, how, source),
-            Item::Receipt(receipt) => self.take_receipt(step, receipt, source),
-            Item::Grant(card) if card.is_private() => Err(self.take_card(step, card)),
-            record => self.take_record(step, record, source),
+            Item::Entry(entry) => self.ingest_entry(step, entry, how, source),
+            Item::Receipt(receipt) => self.ingest_receipt(step, receipt, source),
+            Item::Grant(card) if card.is_private() => Err(self.ingest_card(step, card)),
+            record => self.ingest_record(step, record, source),
         };
         taken.map_or_else(|published| published, Published::from)
     }
 
     /// Verifies a name card and passes it to the wallet. Cards are never replicated or forwarded.
-    fn take_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) -> Published {
+    fn ingest_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) -> Published {
         if self.wallet.is_none() {
             return Published::Known;
         }
@@ -59,14 +64,14 @@ impl Engine {
             return published;
         }
         if self.relay.replica().trust().honours(&*card) {
-            self.with_wallet(step, |wallet, step, _| wallet.take_card(step, card));
+            self.with_wallet(step, |wallet, step, _| wallet.add_card(step, card));
         }
         Published::Known
     }
 
     /// Verifies and applies a bank record or double-spend proof. Returns `Err` if it was dropped
     /// before reaching the replica.
-    fn take_record(
+    fn ingest_record(
         &mut self,
         step: &mut Step<'_>,
         item: Item,
@@ -79,23 +84,25 @@ impl Engine {
         };
         let verified = self.relay.verify_record(item, step);
         if let (Some(told), Ok(_) | Err(Published::Known)) = (told, &verified) {
-            self.with_wallet(step, |wallet, _, _| wallet.remember(told));
+            self.with_wallet(step, |wallet, _, _| wallet.cache_checkpoint(told));
         }
         let (status, is_news) = self.apply(step, verified?, source);
         if is_news {
-            self.with_wallet(step, |wallet, step, replica| wallet.hear(step, replica, subject));
+            self.with_wallet(step, |wallet, step, replica| {
+                wallet.handle_new_records(step, replica, subject)
+            });
         }
         Ok(status)
     }
 
-    fn take_receipt(
+    fn ingest_receipt(
         &mut self,
         step: &mut Step<'_>,
         receipt: Signed<Receipt>,
         source: Source,
     ) -> Result<Status, Published> {
         let wallet = self.wallet.as_ref();
-        if wallet.is_some_and(|wallet| wallet.is_done_with(&receipt.id())) {
+        if wallet.is_some_and(|wallet| wallet.is_receipt_obsolete(&receipt.id())) {
             return Err(Published::Known);
         }
         let signer = receipt.signer;
@@ -103,7 +110,7 @@ impl Engine {
         let verified = self.relay.verify_receipt(receipt, is_awaited)?;
         if is_awaited && let VerifiedItem::Receipt(receipt) = &verified {
             self.with_wallet(step, |wallet, step, replica| {
-                wallet.receipt_arrived(step, replica, receipt);
+                wallet.handle_receipt(step, replica, receipt);
             });
         }
         if !self.relay.replica().is_certified(&signer) {
@@ -112,7 +119,7 @@ impl Engine {
         Ok(self.apply(step, verified, source).0)
     }
 
-    fn take_entry(
+    fn ingest_entry(
         &mut self,
         step: &mut Step<'_>,
         entry: Entry,
@@ -122,21 +129,21 @@ impl Engine {
         let subject = Subject::Author(entry.header().author);
         let is_known = self.relay.holds(&entry, step);
         let offered_on = source.link().filter(|_| how.offered);
-        let sight = self.with_wallet(step, |wallet, step, replica| {
-            wallet.look(replica, step, &entry, is_known, offered_on)
+        let relevance = self.with_wallet(step, |wallet, step, replica| {
+            wallet.classify_entry(replica, step, &entry, is_known, offered_on)
         });
-        let sight = sight.unwrap_or_default();
-        let is_wanted = matches!(sight, EntryRelevance::Foreign | EntryRelevance::Paid(_));
+        let relevance = relevance.unwrap_or_default();
+        let is_wanted = matches!(relevance, EntryRelevance::ClonedKey | EntryRelevance::Paid(_));
         if let Some(link) = source.link().filter(|_| is_known && self.links.filters()) {
             let replica = self.relay.replica();
             let is_in_core = !replica.is_cached(&Key::entry(entry.header().author, entry.id()));
-            self.links.handed_in(step, replica, link, (entry.header(), is_in_core));
+            self.links.answer_submitted_entry(step, replica, link, (entry.header(), is_in_core));
         }
-        if matches!(sight, EntryRelevance::Answered) || is_known && !is_wanted && !how.offered {
+        if matches!(relevance, EntryRelevance::Answered) || is_known && !is_wanted && !how.offered {
             return Err(Published::Known);
         }
         let (entry, left) = self.relay.verify_entry(entry, is_known, is_wanted, step)?;
-        if matches!(sight, EntryRelevance::Foreign) {
+        if matches!(relevance, EntryRelevance::ClonedKey) {
             self.with_wallet(step, |wallet, step, _| wallet.stop(step));
         }
         let (status, is_news) = match left {
@@ -144,11 +151,11 @@ impl Engine {
             None => self.apply(step, VerifiedItem::Entry(entry.clone()), source),
         };
         if status == Status::BeyondWindow {
-            step.reached(Cap::CarryWindow);
+            step.limit_reached(Cap::CarryWindow);
         }
         if let Some(link) = source.link().filter(|_| !is_known && self.links.filters()) {
             let (replica, is_undecided) = (self.relay.replica(), status == Status::Stored);
-            self.links.handed_in(step, replica, link, (entry.header(), is_undecided));
+            self.links.answer_submitted_entry(step, replica, link, (entry.header(), is_undecided));
             if status.is_new() {
                 self.links.deliver_unaddressed(step, replica, link, &entry);
             }
@@ -156,11 +163,13 @@ impl Engine {
         if self.config.intake && !is_known && !status.is_new() {
             step.event(Event::Intake { bytes: Item::Entry((*entry).clone()).encode() });
         }
-        if let EntryRelevance::Paid(opened) = sight {
+        if let EntryRelevance::Paid(opened) = relevance {
             self.receive(step, entry, opened, how, source.link());
         }
         if is_news {
-            self.with_wallet(step, |wallet, step, replica| wallet.hear(step, replica, subject));
+            self.with_wallet(step, |wallet, step, replica| {
+                wallet.handle_new_records(step, replica, subject)
+            });
         }
         Ok(status)
     }
@@ -178,7 +187,7 @@ impl Engine {
         let previous = how.previous.and_then(|header| self.relay.verify_header(header));
         let Some(wallet) = &self.wallet else { return };
         let replica = self.relay.replica();
-        if let Some(proof) = wallet.proof_by(replica, step, previous.as_ref(), &entry) {
+        if let Some(proof) = wallet.find_proof(replica, step, previous.as_ref(), &entry) {
             self.apply(step, VerifiedItem::Proof(proof), Source::Local);
         }
         let link = source.filter(|_| how.offered);
@@ -209,7 +218,7 @@ impl Engine {
         let fresh = self.store(step, applied.changes);
         for key in fresh {
             if let Key::Grant(author, _) | Key::Checkpoint(author) = &key {
-                self.links.push_again(author);
+                self.links.reset_pushed(author);
             }
             self.retention.note_new(step, self.relay.replica_mut(), &key);
             // Skip items that the replica dropped again in the same update.
@@ -239,7 +248,7 @@ impl Engine {
             match &change {
                 Change::Put { key, .. } => fresh.push(*key),
                 Change::Delete { key } if self.wallet_keeps(key) => {
-                    step.stored.set_aside(*key);
+                    step.stored.mark_wallet_only(*key);
                     continue;
                 }
                 Change::Delete { .. } => {}
@@ -256,6 +265,6 @@ impl Engine {
     pub(super) fn forward(&mut self, step: &mut Step<'_>, key: Key, source: Source) {
         let is_own = self.is_own(&key);
         self.links.forward(step, self.relay.replica(), key, is_own, source);
-        self.with_post(step, |post, round| post.forward(round, key, source));
+        self.with_mailbox(step, |mailbox, context| mailbox.forward(context, key, source));
     }
 }

@@ -140,14 +140,14 @@ impl Links {
         let before = link.follows.get(&author).copied();
         let most = if is_full { FOLLOWED_PER_LINK_MIN } else { FOLLOWED_PER_LINK_MAX };
         if before.is_none() && link.follows.len() >= most {
-            step.reached(Cap::FollowedAuthors);
+            step.limit_reached(Cap::FollowedAuthors);
             return Err(());
         }
         link.follows.insert(author, before.map_or(follow, |before| before.max(follow)));
         if follow == Follow::Grants {
-            link.handed_in.remove(&author);
-        } else if before.is_none() || link.handed_in.contains_key(&author) {
-            link.handed_in.insert(author, step.now());
+            link.submitted_at.remove(&author);
+        } else if before.is_none() || link.submitted_at.contains_key(&author) {
+            link.submitted_at.insert(author, step.now());
         }
         self.links.followers.insert((author, id));
         Ok(before)
@@ -162,7 +162,7 @@ impl Links {
     /// Otherwise a permanently connected hub would keep every visitor in its village.
     pub(super) fn expire_follows(&mut self, now: u32, id: LinkId) {
         let Some(link) = self.links.get_mut(&id) else { return };
-        let expired = link.handed_in.extract_if(.., |_, at| at.abs_diff(now) > FOLLOWED_S);
+        let expired = link.submitted_at.extract_if(.., |_, at| at.abs_diff(now) > FOLLOWED_S);
         let expired: Vec<AuthorId> = expired.map(|(author, _)| author).collect();
         expired.iter().for_each(|author| _ = link.follows.remove(author));
         expired.into_iter().for_each(|author| _ = self.links.followers.remove(&(author, id)));
@@ -170,7 +170,7 @@ impl Links {
 
     /// Replies to a peer that submitted a valid entry with the author's newer grants and, if the
     /// entry is decided, the author's checkpoint.
-    pub(crate) fn handed_in(
+    pub(crate) fn answer_submitted_entry(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -210,7 +210,7 @@ impl Links {
         let Some(link) = self.links.get_mut(&id) else { return };
         let room = WATCHED_MAX.saturating_sub(link.watches.len());
         if watched.len() > room {
-            step.reached(Cap::FollowedAuthors);
+            step.limit_reached(Cap::FollowedAuthors);
         }
         link.watches.extend(watched.iter().take(room));
         self.answer_watches(step, replica, id);

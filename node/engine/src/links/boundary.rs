@@ -45,7 +45,7 @@ pub(super) struct PeerVillage {
     is_supported: bool,
     id: Option<[u8; 8]>,
     /// Whether this node's current village id has been sent to the peer.
-    is_told: bool,
+    is_announced: bool,
     /// Records of guest authors that were sent since the last sync session ended.
     sent: BTreeSet<Key>,
 }
@@ -95,17 +95,17 @@ impl Links {
         for id in links.map(|(id, _)| *id).collect::<Vec<_>>() {
             let Some(link) = self.links.get_mut(&id) else { continue };
             link.end_session();
-            (link.peer, link.next_sync_ms, link.village.is_told) = (None, step.now_ms, false);
-            self.tell_village(step, id);
+            (link.peer, link.next_sync_ms, link.village.is_announced) = (None, step.now_ms, false);
+            self.announce_village(step, id);
         }
     }
 
-    fn tell_village(&mut self, step: &mut Step<'_>, id: LinkId) {
+    fn announce_village(&mut self, step: &mut Step<'_>, id: LinkId) {
         if let Some(Link { village, .. }) = self.links.get_mut(&id)
             && village.is_supported
-            && !core::mem::replace(&mut village.is_told, true)
+            && !core::mem::replace(&mut village.is_announced, true)
         {
-            self.say(step, id, &Message::Village(self.village));
+            self.send_message(step, id, &Message::Village(self.village));
         }
     }
 
@@ -125,14 +125,14 @@ impl Links {
         let defers = matters && link.village.is_supported && link.village.id.is_none();
         if defers {
             link.end_session();
-            self.tell_village(step, id);
+            self.announce_village(step, id);
         }
         defers
     }
 
     /// Records the village that a peer announced. Returns false if villages do not apply to the
     /// link.
-    pub(super) fn hear_village(
+    pub(super) fn handle_village(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -143,9 +143,9 @@ impl Links {
         let Some(link) = self.links.get_mut(&id).filter(|_| applies) else { return false };
         link.end_session();
         // Charge the peer for the restart, because opening a session scans the whole core.
-        link.looks.spend(replica.core_len() as u64);
+        link.scan_budget.spend(replica.core_len() as u64);
         (link.village.is_supported, link.village.id) = (true, Some(village));
-        self.tell_village(step, id);
+        self.announce_village(step, id);
         true
     }
 
@@ -192,7 +192,7 @@ impl Links {
         let mut undecided = undecided.filter(|(author, _)| payers.contains(author));
         let chosen: Vec<_> = undecided.by_ref().take(FOREIGN_PAYERS_MAX).collect();
         if undecided.next().is_some() {
-            step.reached(Cap::ForeignPayers);
+            step.limit_reached(Cap::ForeignPayers);
         }
         // Offering a guest's records would fetch its grants, and make every passer-by a village
         // member.
@@ -221,7 +221,7 @@ impl Links {
         // A visitor is not recorded as a neighbour, because fetching its grants would keep it in
         // the village.
         if let Some(peer) = link.proven.filter(|_| has_village && !is_foreign && !link.is_box()) {
-            self.neighbours.met(now, peer);
+            self.neighbours.record_contact(now, peer);
         }
         let Some(chosen) = link.carrying.chosen.take_if(|_| is_foreign) else { return Vec::new() };
         let unchanged = replica.undecided().filter(|(it, state)| chosen.contains(&(**it, *state)));

@@ -19,8 +19,8 @@ impl ComparisonBudget {
         Self { spent: 0, since_ms: now_ms }
     }
 
-    pub(crate) fn spend(&mut self, looks: u64) {
-        self.spent = self.spent.saturating_add(looks);
+    pub(crate) fn spend(&mut self, scanned: u64) {
+        self.spent = self.spent.saturating_add(scanned);
     }
 
     /// Returns the remaining budget in authors, given an allowance of `scans` full scans per minute

@@ -90,17 +90,17 @@ impl Carrier {
     }
 
     fn fits(&self, now: u32, author: &AuthorId) -> bool {
-        self.room(now) >= CARRY_ESTIMATE_BYTES && self.has_share(now, author)
+        self.remaining_bytes(now) >= CARRY_ESTIMATE_BYTES && self.has_share(now, author)
     }
 
-    pub(super) fn room(&self, now: u32) -> u32 {
+    pub(super) fn remaining_bytes(&self, now: u32) -> u32 {
         self.budget.map_or(u32::MAX, |budget| budget.saturating_sub(self.used(now)))
     }
 
     /// Returns how many of other people's cached items to offer. Most are receipts of long-settled
     /// payments, so they may use only the first half of the budget.
     pub(super) fn cached_items_max(&self, now: u32) -> usize {
-        let room = self.room(now).saturating_sub(self.budget.unwrap_or(0) / 2);
+        let room = self.remaining_bytes(now).saturating_sub(self.budget.unwrap_or(0) / 2);
         (room / RECEIPT_ESTIMATE_BYTES) as usize
     }
 
@@ -126,7 +126,7 @@ impl Carrier {
     /// daily or per-author limit.
     pub(super) fn spend(&mut self, now: u32, key: &Key, bytes: u32) -> bool {
         let author = key.author().filter(|_| matches!(key, Key::Entry(..)) && self.is_metered());
-        if self.room(now) < bytes || author.is_some_and(|it| !self.has_share(now, &it)) {
+        if self.remaining_bytes(now) < bytes || author.is_some_and(|it| !self.has_share(now, &it)) {
             return false;
         }
         self.charge(now, bytes);
@@ -139,8 +139,8 @@ impl Carrier {
 
     /// Charges the budget for requesting a neighbour's grants, and marks the response as
     /// chargeable. Returns false if the budget has no room.
-    pub(super) fn watch(&mut self, now: u32, neighbour: AuthorId, bytes: u32) -> bool {
-        let has_room = self.room(now) >= CARRY_ESTIMATE_BYTES;
+    pub(super) fn charge_watch(&mut self, now: u32, neighbour: AuthorId, bytes: u32) -> bool {
+        let has_room = self.remaining_bytes(now) >= CARRY_ESTIMATE_BYTES;
         if has_room {
             self.charge(now, bytes);
             self.spent.entry(neighbour).or_default();
@@ -180,7 +180,7 @@ impl Carrier {
         is_on_link: impl Fn(&AuthorId, &Hash) -> bool,
         count: usize,
     ) -> Vec<(AuthorId, Hash)> {
-        let (now, key) = (step.now(), step.draw());
+        let (now, key) = (step.now(), step.random_bytes());
         let mut before = core::mem::take(&mut self.pending);
         let (mut chosen, mut others) = (Vec::new(), Vec::new());
         for (author, state) in undecided {
@@ -205,10 +205,10 @@ impl Carrier {
         let due = others.len();
         others.retain(|(_, author, _)| self.has_share(now, author));
         others.order_by(|(rank, ..)| *rank);
-        others.truncate((self.room(now) / CARRY_ESTIMATE_BYTES) as usize);
+        others.truncate((self.remaining_bytes(now) / CARRY_ESTIMATE_BYTES) as usize);
         // A zero budget is the owner's choice, so it is not counted as a limit reached.
         if others.len() < due && self.budget > Some(0) {
-            step.reached(Cap::CarryBudget);
+            step.limit_reached(Cap::CarryBudget);
         }
         chosen.extend(others.into_iter().map(|(_, author, state)| (author, state)));
         chosen.truncate(count);
@@ -216,7 +216,7 @@ impl Carrier {
     }
 
     /// Records that a sync session has offered an author's entries to the bank.
-    pub(super) fn offered(&mut self, now: u32, author: &AuthorId, state: Hash) {
+    pub(super) fn mark_offered(&mut self, now: u32, author: &AuthorId, state: Hash) {
         if let Some(pending) = self.pending.get_mut(author) {
             pending.offered = Some((state, now));
         }

@@ -68,7 +68,7 @@ impl LinkTable {
     /// Returns the links that are authenticated as `author`.
     pub(super) fn proved_by(&self, author: AuthorId) -> Vec<LinkId> {
         let front = self.front.iter().filter(|(_, link)| link.proven == Some(author));
-        front.map(|(id, _)| *id).chain(self.of(author)).collect()
+        front.map(|(id, _)| *id).chain(self.crowd_links(author)).collect()
     }
 
     /// Returns the crowd links to which a new item must be pushed.
@@ -79,7 +79,9 @@ impl LinkTable {
             }
             Key::Grant(author, _) | Key::Checkpoint(author) => {
                 let following = links_of(&self.followers, *author);
-                self.of(*author).chain(following.filter(|id| self.crowd.contains_key(id))).collect()
+                self.crowd_links(*author)
+                    .chain(following.filter(|id| self.crowd.contains_key(id)))
+                    .collect()
             }
             Key::Receipt(..) | Key::Entry(..) => Vec::new(),
         }
@@ -89,14 +91,14 @@ impl LinkTable {
     /// delivered a new item.
     pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
         let mut crowd: Vec<_> =
-            self.crowd.iter().map(|(id, link)| (Reverse(link.useful), *id)).collect();
+            self.crowd.iter().map(|(id, link)| (Reverse(link.last_useful), *id)).collect();
         if crowd.len() > count {
             crowd.select_nth_unstable(count);
         }
         self.front.keys().copied().chain(crowd.into_iter().take(count).map(|(_, id)| id)).collect()
     }
 
-    fn of(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {
+    fn crowd_links(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {
         links_of(&self.keys, author)
     }
 }
@@ -111,9 +113,9 @@ fn links_of(
 impl Links {
     /// Demotes the least recently useful phone to the crowd, evicting a crowd link if necessary.
     /// Returns false if no phone can be demoted.
-    pub(super) fn step_back(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
+    pub(super) fn demote_least_useful(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
         let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
-        let last = phones.min_by_key(|(_, link)| link.useful).map(|(id, _)| *id);
+        let last = phones.min_by_key(|(_, link)| link.last_useful).map(|(id, _)| *id);
         last.is_some_and(|id| self.crowd_max > 0 && self.join_crowd(step, replica, id))
     }
 
@@ -144,24 +146,24 @@ impl Links {
         link.offered.clear();
         served.strangers.extend(is_stranger.then_some(id));
         if let Some(author) = link.proven {
-            let before: Vec<LinkId> = served.of(author).collect();
+            let before: Vec<LinkId> = served.crowd_links(author).collect();
             served.strangers.extend(before);
             served.keys.insert((author, id));
         }
         served.crowd.insert(id, link);
-        self.thin_out(step, replica);
+        self.trim_crowd(step, replica);
         true
     }
 
     /// Closes crowd links until the crowd is within its limits.
-    fn thin_out(&mut self, step: &mut Step<'_>, replica: &Replica) {
+    fn trim_crowd(&mut self, step: &mut Step<'_>, replica: &Replica) {
         while self.links.crowd.len() > self.crowd_max
             || self.links.strangers.len() > CROWD_STRANGERS_MAX
         {
             let stranger = self.links.strangers.pop_first();
             // The peer may have been certified since its demotion, or its duplicate link may have
             // closed.
-            let is_only = |author| self.links.of(author).nth(1).is_none();
+            let is_only = |author| self.links.crowd_links(author).nth(1).is_none();
             if stranger.is_some_and(|id| self.honest_peer(replica, id).is_some_and(is_only)) {
                 continue;
             }
@@ -169,14 +171,14 @@ impl Links {
                 return;
             };
             self.links.close(&gone);
-            step.reached(Cap::Crowd);
-            step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
+            step.limit_reached(Cap::Crowd);
+            step.emit(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
         }
     }
 
     /// Reinserts a removed link into the front set. If that overflows, the least recently useful
     /// phone is demoted.
-    pub(super) fn put_in_front(
+    pub(super) fn promote(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -185,7 +187,7 @@ impl Links {
     ) {
         self.links.front.insert(id, link);
         if self.links.front.len() > self.links_max {
-            self.step_back(step, replica);
+            self.demote_least_useful(step, replica);
         }
     }
 }

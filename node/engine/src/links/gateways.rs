@@ -45,7 +45,7 @@ impl Links {
         let (Some(link), Some((bank, _))) = (self.links.get_mut(&id), self.gateway) else { return };
         if link.peer.is_some_and(|peer| peer.is_gateway) {
             link.is_gateway_proved = true;
-            self.say(
+            self.send_message(
                 step,
                 id,
                 &Message::GatewayProof(GatewayProof { bank, certificate, signature }),
@@ -55,7 +55,7 @@ impl Links {
 
     /// Verifies a peer's proof of a bank's settlement key. Returns false if the signature is
     /// invalid. A proof with an unknown or replaced key is ignored.
-    pub(super) fn take_gateway_proof(
+    pub(super) fn accept_gateway_proof(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -80,7 +80,7 @@ impl Links {
 
     /// Sends a payment to its payee and to the gateways of the payee's bank, or queues it if none
     /// is connected.
-    pub(crate) fn address(
+    pub(crate) fn route_payment(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -96,7 +96,7 @@ impl Links {
         let is_foreign = self.gateway.is_none_or(|(bank, _)| bank != payee.bank);
         let is_due = |link: &Link| is_foreign && link.role == Some(LinkRole::Gateway(payee.bank));
         for (id, _) in self.links.front.iter().filter(|(_, link)| is_due(link)) {
-            self.say(step, *id, &post);
+            self.send_message(step, *id, &post);
             is_sent = true;
         }
         if !is_sent {
@@ -118,7 +118,7 @@ impl Links {
             _ => return,
         };
         for (payee, entry) in self.undelivered.take(payees, OWN_PUSHES_MAX) {
-            self.address(step, replica, payee, entry);
+            self.route_payment(step, replica, payee, entry);
         }
     }
 
@@ -132,7 +132,7 @@ impl Links {
         for &id in &links {
             // At the subscription limit, the payee learns the outcome when it submits the entry.
             let _ = self.follow(step, id, entry.header().author, Follow::Outcomes);
-            self.say(step, id, &Message::Offer(offer.clone()));
+            self.send_message(step, id, &Message::Offer(offer.clone()));
         }
         !links.is_empty()
     }
@@ -162,7 +162,7 @@ impl Links {
         for id in &self.links.recent(self.links_max) {
             let is_customer = self.honest_peer(replica, *id).is_some_and(|it| it.bank == bank);
             if is_customer && self.is_filtered(replica, *id) {
-                self.say(step, *id, &offer);
+                self.send_message(step, *id, &offer);
             }
         }
     }

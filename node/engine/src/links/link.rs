@@ -4,7 +4,7 @@ use super::access::Follow;
 use super::boundary::PeerVillage;
 use super::budget::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
 use super::news::NotificationProgress;
-use super::uplink::Carrying;
+use super::uplink::UploadState;
 use crate::control::LinkRole;
 use crate::input::LinkKind;
 use crate::limits::SYNC_STALL_MS;
@@ -20,18 +20,18 @@ pub(crate) struct Link {
     pub(super) initiator: bool,
     pub(super) kind: LinkKind,
     /// The activity clock's value when this link opened or last delivered a new item.
-    pub(super) useful: u64,
+    pub(super) last_useful: u64,
     pub(super) session: Option<Session>,
     /// Whether the current sync session has transferred any item.
     pub(super) busy: bool,
-    pub(super) heard_ms: u64,
+    pub(super) last_received_ms: u64,
     pub(super) next_sync_ms: u64,
     /// Consecutive sync sessions that transferred nothing, for backoff.
-    pub(super) quiet: u32,
+    pub(super) idle_sessions: u32,
     pub(super) in_sync: Option<bool>,
     /// The core's fingerprint when the last session ended in sync.
     pub(super) synced_value: Option<[u8; 8]>,
-    pub(super) looks: ComparisonBudget,
+    pub(super) scan_budget: ComparisonBudget,
     /// Cached items already offered on this link. The running session owns the set while there is
     /// one.
     pub(super) offered: BTreeSet<Key>,
@@ -40,7 +40,7 @@ pub(crate) struct Link {
     pub(super) proven: Option<AuthorId>,
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: UncertifiedPeerBudget,
-    pub(super) telling: NotificationProgress,
+    pub(super) notifications: NotificationProgress,
     /// When the last courier parcel was sent on this link, in Unix milliseconds.
     pub(super) parcel_ms: Option<u64>,
     pub(super) role: Option<LinkRole>,
@@ -51,11 +51,11 @@ pub(crate) struct Link {
     /// Whether the peer is a gateway of an earlier release that can send its freezes only in a full
     /// sync.
     pub(super) needs_whole_core: bool,
-    pub(super) carrying: Carrying,
+    pub(super) carrying: UploadState,
     pub(super) follows: BTreeMap<AuthorId, Follow>,
     /// The subscriptions that stem only from a submitted entry, with the time of the last
     /// submission.
-    pub(super) handed_in: BTreeMap<AuthorId, u32>,
+    pub(super) submitted_at: BTreeMap<AuthorId, u32>,
     pub(super) village: PeerVillage,
     /// Grant subscriptions that are queued until the peer is authorised.
     pub(super) watches: Vec<Watched>,
@@ -81,29 +81,29 @@ impl Link {
             handshake_hash,
             initiator,
             kind,
-            useful: 0,
+            last_useful: 0,
             session: None,
             busy: false,
-            heard_ms: now_ms,
+            last_received_ms: now_ms,
             next_sync_ms: now_ms,
-            quiet: 0,
+            idle_sessions: 0,
             in_sync: None,
             synced_value: None,
-            looks: ComparisonBudget::new(now_ms),
+            scan_budget: ComparisonBudget::new(now_ms),
             offered: BTreeSet::new(),
             pushed: BTreeSet::new(),
             proven: None,
             misbehaviour: Misbehaviour::new(now_ms),
             stranger_items: UncertifiedPeerBudget::new(now_ms),
-            telling: NotificationProgress::default(),
+            notifications: NotificationProgress::default(),
             parcel_ms: None,
             role: None,
             peer: None,
             alerts_sent: None,
             needs_whole_core: false,
-            carrying: Carrying::default(),
+            carrying: UploadState::default(),
             follows: BTreeMap::new(),
-            handed_in: BTreeMap::new(),
+            submitted_at: BTreeMap::new(),
             village: PeerVillage::default(),
             watches: Vec::new(),
             is_gateway_proved: false,
@@ -117,7 +117,7 @@ impl Link {
     /// Ends the running sync session, if any, and keeps its set of offered cache items.
     pub(super) fn end_session(&mut self) {
         if let Some(session) = self.session.take() {
-            self.looks.spend(session.looks());
+            self.scan_budget.spend(session.looks());
             self.offered.append(&mut session.into_offered());
         }
     }
@@ -130,7 +130,7 @@ impl Link {
     /// Returns when the next sync session is due or, during a session, when it times out.
     pub(super) fn due_ms(&self) -> u64 {
         match self.session {
-            Some(_) => self.heard_ms.saturating_add(SYNC_STALL_MS),
+            Some(_) => self.last_received_ms.saturating_add(SYNC_STALL_MS),
             None => self.next_sync_ms.max(self.paused_until_ms),
         }
     }

@@ -30,13 +30,13 @@ impl NotificationProgress {
     }
 
     /// Resets the turn counter for a new sync session.
-    pub(super) fn begins(&mut self) {
+    pub(super) fn start_session(&mut self) {
         self.before_turn = self.answered;
     }
 
     /// Handles a session message from the peer. Any message but an item answers a turn, which
     /// confirms the batches sent before that turn.
-    pub(super) fn hears(&mut self, message: &[u8]) {
+    pub(super) fn handle_message(&mut self, message: &[u8]) {
         if message.first() != Some(&TAG_ITEM) {
             self.answered = self.before_turn;
         }
@@ -46,7 +46,7 @@ impl NotificationProgress {
 impl Links {
     /// Sends a batch of items between sync sessions. Returns the batch's number and the outputs of
     /// any session opened to confirm it, or `None` if the link is not ready.
-    pub(crate) fn tell(
+    pub(crate) fn send_notification(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -58,8 +58,8 @@ impl Links {
         if link.kind == LinkKind::Payment || link.session.is_some() || link.in_sync.is_none() {
             return None;
         }
-        link.telling.sent += 1;
-        let (sent, opens) = (link.telling.sent, link.opens_sessions());
+        link.notifications.sent += 1;
+        let (sent, opens) = (link.notifications.sent, link.opens_sessions());
         for mut message in items.into_iter().take(PUBLISH_ITEMS_MAX) {
             message.insert(0, TAG_ITEM);
             step.send(id, Payload::Message(message));
@@ -69,9 +69,9 @@ impl Links {
     }
 
     /// Sends a sync session message, and records which notification batches precede it.
-    pub(crate) fn speak(&mut self, step: &mut Step<'_>, id: LinkId, message: Vec<u8>) {
+    pub(crate) fn send_turn(&mut self, step: &mut Step<'_>, id: LinkId, message: Vec<u8>) {
         if let Some(link) = self.links.get_mut(&id) {
-            link.telling.before_turn = link.telling.sent;
+            link.notifications.before_turn = link.notifications.sent;
         }
         step.send(id, Payload::Message(message));
     }
@@ -85,14 +85,14 @@ impl Links {
             message.strip_prefix(&[TAG_ITEM]).filter(|_| is_idle && self.is_scoped_to_self(id));
         if item.is_some_and(|item| matches!(Item::decode(&self.network, item), Ok(Item::Entry(_))))
         {
-            self.answer_soon(now_ms, id);
+            self.sync_soon(now_ms, id);
         }
     }
 
     /// Brings the next sync session forward, for example to confirm a notification.
-    pub(crate) fn answer_soon(&mut self, now_ms: u64, id: LinkId) {
+    pub(crate) fn sync_soon(&mut self, now_ms: u64, id: LinkId) {
         if let Some(link) = self.links.get_mut(&id) {
-            link.quiet = 0;
+            link.idle_sessions = 0;
             link.next_sync_ms = link.next_sync_ms.min(now_ms.saturating_add(ANSWER_SOON_MS));
         }
     }

@@ -46,7 +46,7 @@ impl Links {
             author: link.proven.filter(|author| replica.is_certified(author)),
             in_sync: link.in_sync,
             syncing: link.session.is_some(),
-            told: link.telling.answered,
+            told: link.notifications.answered,
         }
     }
 }

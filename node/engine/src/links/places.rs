@@ -34,32 +34,32 @@ impl Links {
     }
 
     /// Returns the link to evict for a new one.
-    pub(super) fn gives_way(&self, replica: &Replica) -> Option<LinkId> {
+    pub(super) fn link_to_evict(&self, replica: &Replica) -> Option<LinkId> {
         let places = self.links.front.iter().map(|(id, link)| EvictionCandidate {
             link: *id,
             author: self.honest_peer(replica, *id),
             chosen: link.initiator || link.kind == LinkKind::Payment,
-            useful: link.useful,
+            useful: link.last_useful,
         });
-        least_of_use(places.collect())
+        least_useful(places.collect())
     }
 }
 
 /// Returns the least recently useful link without a protected slot. Each certified key has one
 /// protected slot, and links that this node chose have some. Both quotas are capped to leave room
 /// for new peers.
-fn least_of_use(mut places: Vec<EvictionCandidate>) -> Option<LinkId> {
+fn least_useful(mut places: Vec<EvictionCandidate>) -> Option<LinkId> {
     places.order_by(|place| Reverse(place.useful));
     let [certified_max, chosen_max] =
         [CERTIFIED_OF_EIGHT, CHOSEN_OF_EIGHT].map(|of_eight| places.len() * of_eight / 8);
     let (mut certified, mut chosen) = (BTreeSet::new(), 0);
     let mut gone = None;
     for place in places {
-        let settled = match place.author {
+        let is_protected = match place.author {
             Some(author) if certified.len() < certified_max => certified.insert(author),
             _ => false,
         };
-        if settled {
+        if is_protected {
             continue;
         }
         if place.chosen && chosen < chosen_max {
@@ -77,32 +77,32 @@ mod tests {
     use crate::limits::LINKS_MAX;
     use hundi_ledger::id::{BankNumber, PublicKey};
 
-    fn place(link: u64, author: Option<u8>, chosen: bool, useful: u64) -> EvictionCandidate {
+    fn candidate(link: u64, author: Option<u8>, chosen: bool, useful: u64) -> EvictionCandidate {
         let author = author.map(|key| AuthorId { bank: BankNumber(1), key: PublicKey([key; 32]) });
         EvictionCandidate { link: LinkId(link), author, chosen, useful }
     }
 
     #[test]
-    fn who_brought_nothing_for_longest_goes() {
-        let strangers = [place(1, None, false, 50), place(2, None, false, 20)];
-        let chosen = place(3, None, true, 1);
-        let certified = (4..9).map(|link| place(link, Some(link as u8), false, 5));
+    fn least_recently_useful_stranger_is_evicted() {
+        let strangers = [candidate(1, None, false, 50), candidate(2, None, false, 20)];
+        let chosen = candidate(3, None, true, 1);
+        let certified = (4..9).map(|link| candidate(link, Some(link as u8), false, 5));
         let links = strangers.into_iter().chain([chosen]).chain(certified);
-        assert_eq!(least_of_use(links.collect()), Some(LinkId(2)));
+        assert_eq!(least_useful(links.collect()), Some(LinkId(2)));
     }
 
     #[test]
-    fn one_key_has_one_place() {
-        let links = [place(1, Some(1), false, 5), place(2, Some(1), false, 9)];
-        let other = place(3, Some(2), false, 1);
-        assert_eq!(least_of_use([&links[..], &[other]].concat()), Some(LinkId(1)));
+    fn certified_key_protects_only_one_link() {
+        let links = [candidate(1, Some(1), false, 5), candidate(2, Some(1), false, 9)];
+        let other = candidate(3, Some(2), false, 1);
+        assert_eq!(least_useful([&links[..], &[other]].concat()), Some(LinkId(1)));
     }
 
     #[test]
-    fn some_places_are_for_newcomers() {
+    fn protected_links_leave_room_for_new_peers() {
         let key = |link: u64| Some(link as u8).filter(|_| link < 250);
-        let all = (0..LINKS_MAX as u64).map(|link| place(link, key(link), true, 1_000 - link));
-        let gone = least_of_use(all.collect());
+        let all = (0..LINKS_MAX as u64).map(|link| candidate(link, key(link), true, 1_000 - link));
+        let gone = least_useful(all.collect());
         assert_eq!(gone, Some(LinkId(LINKS_MAX as u64 - 1)));
     }
 }

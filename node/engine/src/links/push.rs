@@ -24,7 +24,7 @@ impl Links {
     ) {
         if source != Source::Gossip && self.links.front.values().any(|link| self.is_gossiped(link))
         {
-            step.say(Output::Publish { after: 0, key });
+            step.emit(Output::Publish { after: 0, key });
         }
         if source == Source::Offered {
             return;
@@ -82,7 +82,7 @@ impl Links {
             && link.role.is_none()
             && !link.stranger_items.spend(step.now_ms);
         if is_limited {
-            step.reached(Cap::StrangerItems);
+            step.limit_reached(Cap::StrangerItems);
             link.carrying.postpone(&key);
         }
         if is_limited || !is_affordable {
@@ -131,7 +131,7 @@ impl Links {
 
     /// Allows an author's items to be pushed again, because new bank records can change which of
     /// them the core accepts.
-    pub(crate) fn push_again(&mut self, author: &AuthorId) {
+    pub(crate) fn reset_pushed(&mut self, author: &AuthorId) {
         for link in self.links.front.values_mut() {
             link.pushed.retain(|key| key.author() != Some(*author));
         }

@@ -18,13 +18,13 @@ impl Links {
             && link.peer.is_some_and(|peer| peer.is_current && !peer.is_gateway)
             && link.restored_at.replace(at) != Some(at)
         {
-            self.say(step, id, &Message::Restored { at });
+            self.send_message(step, id, &Message::Restored { at });
         }
     }
 
     /// Records a restore announcement, and returns whether it is accepted. Only a link with a role
     /// may announce one, or any neighbour could learn who has paid this device.
-    pub(super) fn hear_restore(&mut self, id: LinkId, at: u32) -> bool {
+    pub(super) fn handle_restore(&mut self, id: LinkId, at: u32) -> bool {
         let link = self.links.get_mut(&id).filter(|link| link.role.is_some());
         link.map(|link| link.restored_at = Some(at)).is_some()
     }

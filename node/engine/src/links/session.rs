@@ -29,7 +29,7 @@ impl Links {
         if !self.links.get(&id).is_some_and(Link::opens_sessions) {
             return Vec::new();
         }
-        let force = step.draw()[0].is_multiple_of(SYNC_FORCED_ONE_IN);
+        let force = step.random_bytes()[0].is_multiple_of(SYNC_FORCED_ONE_IN);
         self.open_session(step, replica, id, force)
     }
 
@@ -51,11 +51,11 @@ impl Links {
         let is_gossiped = self.links.get(&id).is_some_and(|link| self.is_gossiped(link));
         // A filtered peer compares only the alerts and its own records, so its scan cost is lower.
         let core = if is_filtered { replica.alerts_len() } else { replica.core_len() };
-        let (core, value) = (core as u64, value(replica));
+        let (core, value) = (core as u64, core_fingerprint(replica));
         let is_in_front = self.links.front.contains_key(&id);
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.end_session();
-        link.telling.begins();
+        link.notifications.start_session();
         link.carrying.chosen = None;
         let backlog = core::mem::take(&mut link.backlog_items);
         if is_filtered && link.is_earlier_full_node() && backlog > 0 {
@@ -66,22 +66,22 @@ impl Links {
             return Vec::new();
         }
         link.session_began_ms = step.now_ms;
-        let looks_max = link.looks.left(step.now_ms, scans, core);
+        let looks_max = link.scan_budget.left(step.now_ms, scans, core);
         if looks_max < core {
-            step.reached(Cap::SessionWork);
+            step.limit_reached(Cap::SessionWork);
             self.schedule(step, id); // The peer's scan budget is exhausted.
             return Vec::new();
         }
         // Do not offer the cache to phones if it is large: a hub holds a whole village's receipts,
         // and a large bank more than a phone can process.
         let is_much = !is_in_front || replica.cached_len() > CACHE_OFFERED_MAX;
-        let offers = !(link.is_page() || link.kind == LinkKind::Bank && is_much);
+        let offers = !(link.is_web_wallet() || link.kind == LinkKind::Bank && is_much);
         link.offered.retain(|key| offers && replica.is_cached(key));
         // Equal cores do not imply equal caches, so force a full session if any cached item has not
         // been offered on this link.
         let force = force
             || offers && !is_carrying && !is_filtered && link.offered.len() < replica.cached_len();
-        let force = force || link.telling.is_unanswered();
+        let force = force || link.notifications.is_unanswered();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
             // `send_item` applies the rate limit for uncertified peers, so that it covers pushes
@@ -135,7 +135,7 @@ impl Links {
         session.is_some_and(|session| session.has_all_alerts(replica))
     }
 
-    pub(super) fn hear_session(
+    pub(super) fn handle_session_message(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -145,7 +145,7 @@ impl Links {
         if matches!(bytes.first(), Some(&(TAG_SYNC_OPEN | TAG_SYNC_OPEN_MORE))) {
             // Only the link's initiator opens sessions. A new session replaces the running one.
             if self.links.get(&id)?.initiator {
-                self.misbehaved(step, id);
+                self.penalise(step, id);
                 return None;
             }
             if self.defers_opening(step, id, bytes) {
@@ -156,7 +156,7 @@ impl Links {
         let link = self.links.get_mut(&id)?;
         // Without a session, this message was in flight when the last one ended, so ignore it.
         let session = link.session.as_mut()?;
-        link.telling.hears(bytes);
+        link.notifications.handle_message(bytes);
         let is_early = session.is_unanswered();
         let handled = session.handle(bytes, replica, step);
         if handled.is_ok() {
@@ -167,19 +167,19 @@ impl Links {
             Ok(outs) if !outs.is_empty() => return Some(PeerMessage::Session(outs)),
             Ok(_) => {
                 let item = bytes.strip_prefix(&[TAG_ITEM])?.to_vec();
-                return Some(PeerMessage::PassedOver { item, is_early });
+                return Some(PeerMessage::Skipped { item, is_early });
             }
             Err(error) => {
                 link.end_session();
                 self.schedule(step, id);
                 // A late message from a replaced session is not a protocol violation.
                 match error {
-                    SyncError::Decode(_) => self.misbehaved(step, id),
+                    SyncError::Decode(_) => self.penalise(step, id),
                     SyncError::TooManyMessages | SyncError::TooManySymbols => {
-                        self.misbehaved(step, id);
+                        self.penalise(step, id);
                     }
                     SyncError::TooManyTurns | SyncError::TooManyLooks => {
-                        step.reached(Cap::SessionWork);
+                        step.limit_reached(Cap::SessionWork);
                     }
                     SyncError::NotDue => {}
                 }
@@ -209,20 +209,21 @@ impl Links {
         let compared = link.session.as_ref().and_then(|session| session.whole(replica));
         let is_partial = compared != Some(Range::ALL);
         if is_partial && link.session.as_ref().is_some_and(Session::has_missed_alerts) {
-            step.reached(Cap::AlertSync);
+            step.limit_reached(Cap::AlertSync);
             link.needs_whole_core = true;
         }
         if link.session.as_ref().is_some_and(Session::has_deferred_authors) {
-            step.reached(Cap::SessionWork);
+            step.limit_reached(Cap::SessionWork);
         }
         link.alerts_sent = Some(replica.alerts_version());
         link.end_session();
-        link.synced_value = in_sync.then(|| value(replica));
+        link.synced_value = in_sync.then(|| core_fingerprint(replica));
         link.in_sync = Some(in_sync);
-        link.quiet = if in_sync && !link.busy { link.quiet.saturating_add(1) } else { 0 };
+        link.idle_sessions =
+            if in_sync && !link.busy { link.idle_sessions.saturating_add(1) } else { 0 };
         step.event(Event::Synced { link: id, in_sync });
         self.schedule(step, id);
-        self.finish_carrying(step, id);
+        self.finish_upload(step, id);
         self.answer_watches(step, replica, id);
         self.deliver_queued(step, replica, id);
         self.announce_restore(step, replica, id);
@@ -235,10 +236,10 @@ impl Links {
     /// Schedules a link's next sync session, with exponential backoff while idle and 25% jitter
     /// either way so that nodes do not all sync at once.
     fn schedule(&mut self, step: &mut Step<'_>, id: LinkId) {
-        let jitter = u64::from(step.draw()[0]);
+        let jitter = u64::from(step.random_bytes()[0]);
         let interval = self.sync_interval_ms;
         let Some(link) = self.links.get_mut(&id) else { return };
-        let backed_off = interval.saturating_mul(1 << link.quiet.min(SYNC_BACKOFF_MAX));
+        let backed_off = interval.saturating_mul(1 << link.idle_sessions.min(SYNC_BACKOFF_MAX));
         let spread = backed_off / 2 * jitter / 255;
         let wait = (backed_off - backed_off / 4).saturating_add(spread);
         link.next_sync_ms = step.now_ms.saturating_add(wait);
@@ -249,7 +250,7 @@ impl Links {
         let due = |link: &Link| link.opens_sessions() && link.due_ms() <= now_ms;
         let links = self.links.front.iter_mut().filter(|(_, link)| due(link));
         let heard = links.map(|(id, link)| {
-            link.heard_ms = now_ms;
+            link.last_received_ms = now_ms;
             *id
         });
         heard.collect()
@@ -267,6 +268,6 @@ impl Links {
 }
 
 /// Returns a short fingerprint of the replicated core, to detect changes.
-fn value(replica: &Replica) -> [u8; 8] {
+fn core_fingerprint(replica: &Replica) -> [u8; 8] {
     replica.fingerprint(&[0; 32])
 }

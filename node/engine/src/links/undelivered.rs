@@ -32,7 +32,7 @@ impl Undelivered {
                 if self.bytes <= UNDELIVERED_BYTES_MAX {
                     break;
                 }
-                step.reached(Cap::UndeliveredPayments);
+                step.limit_reached(Cap::UndeliveredPayments);
             }
             self.remove(payee, number);
         }
@@ -82,14 +82,14 @@ mod tests {
     }
 
     #[test]
-    fn full_queue_evicts_the_oldest_and_counts_it() {
+    fn full_queue_evicts_oldest_and_counts_eviction() {
         let half = (0, UNDELIVERED_BYTES_MAX / 2);
         assert_eq!(queue(&[half, half]), (vec![0, 1], 0));
         assert_eq!(queue(&[half, half, (0, 1)]), (vec![1, 2], 1));
     }
 
     #[test]
-    fn expiry_is_not_counted_as_a_limit() {
+    fn expiry_is_not_counted_as_eviction() {
         assert_eq!(queue(&[(0, 1), (1, 1), (UNDELIVERED_KEPT_S + 1, 1)]), (vec![1, 2], 0));
     }
 }

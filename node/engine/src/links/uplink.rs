@@ -28,7 +28,7 @@ const WATCHED_BYTES: u32 = 37;
 
 /// Upload and grant subscription state of one link to a gateway.
 #[derive(Debug, Default)]
-pub(super) struct Carrying {
+pub(super) struct UploadState {
     /// The authors that the running sync session offers, once selected.
     pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
     /// The state hash with which each undecided author was last offered, and when.
@@ -38,7 +38,7 @@ pub(super) struct Carrying {
     watched: BTreeSet<AuthorId>,
 }
 
-impl Carrying {
+impl UploadState {
     /// Unmarks the author of an entry that was not sent, so that a later session offers it again.
     pub(super) fn postpone(&mut self, key: &Key) {
         if let (Key::Entry(author, _), Some(chosen)) = (key, &mut self.chosen) {
@@ -53,7 +53,7 @@ impl Carrying {
 pub(super) struct Neighbours(BTreeMap<AuthorId, (u32, Option<u32>)>);
 
 impl Neighbours {
-    pub(super) fn met(&mut self, now: u32, author: AuthorId) {
+    pub(super) fn record_contact(&mut self, now: u32, author: AuthorId) {
         self.0.entry(author).or_default().0 = now;
         let oldest = || self.0.iter().min_by_key(|(_, (met, _))| *met).map(|(author, _)| *author);
         if self.0.len() > NEIGHBOURS_MAX
@@ -82,12 +82,12 @@ impl Links {
 
     pub(crate) fn uplink_idle_since_ms(&self) -> Option<u64> {
         let link = self.links.front.values().find(|link| link.is_uplink())?;
-        (link.session.is_none() && link.in_sync.is_some()).then_some(link.heard_ms)
+        (link.session.is_none() && link.in_sync.is_some()).then_some(link.last_received_ms)
     }
 
     /// Returns whether a sync session with a gateway or another village still needs its offers
     /// selected.
-    pub(crate) fn awaits_choice(&self, id: LinkId) -> bool {
+    pub(crate) fn needs_offers(&self, id: LinkId) -> bool {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
         link.session.as_ref().is_some_and(|session| {
             link.carrying.chosen.is_none()
@@ -97,7 +97,7 @@ impl Links {
 
     /// Selects the entries and cached items that a sync session offers to a gateway or another
     /// village.
-    pub(crate) fn choose(
+    pub(crate) fn select_offers(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -144,16 +144,18 @@ impl Links {
 
     /// Records what a finished sync session has offered. After a full batch, schedules the next
     /// session early.
-    pub(super) fn finish_carrying(&mut self, step: &Step<'_>, id: LinkId) {
+    pub(super) fn finish_upload(&mut self, step: &Step<'_>, id: LinkId) {
         let (now, Some(link)) = (step.now(), self.links.front.get_mut(&id)) else { return };
         let Some(chosen) = link.carrying.chosen.take() else { return };
         link.carrying.offered.extend(chosen.iter().map(|(author, state)| (*author, (*state, now))));
         if link.is_uplink() {
-            chosen.iter().for_each(|(author, state)| self.carrier.offered(now, author, *state));
+            chosen
+                .iter()
+                .for_each(|(author, state)| self.carrier.mark_offered(now, author, *state));
             self.carrier.reported.extend(&link.offered);
         }
         if chosen.len() == OFFERED_PAYERS_MAX {
-            self.answer_soon(step.now_ms, id);
+            self.sync_soon(step.now_ms, id);
         }
     }
 
@@ -231,13 +233,13 @@ impl Links {
             let mut watched = Vec::new();
             for author in wanted {
                 if link.carrying.watched.len() >= WATCHED_MAX {
-                    step.reached(Cap::FollowedAuthors);
+                    step.limit_reached(Cap::FollowedAuthors);
                     break;
                 }
                 if is_metered && !link.carrying.watched.contains(&author) {
                     let (_, asked) = neighbours.entry(author).or_default();
                     let is_recent = asked.is_some_and(|at| now.abs_diff(at) < WATCH_AGAIN_S);
-                    if is_recent || !self.carrier.watch(now, author, WATCHED_BYTES) {
+                    if is_recent || !self.carrier.charge_watch(now, author, WATCHED_BYTES) {
                         continue;
                     }
                     *asked = Some(now);

@@ -11,16 +11,16 @@ use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Replica;
 
 /// A web wallet that has authenticated to this hub with a certified key.
-pub(crate) struct Page {
+pub(crate) struct WebWallet {
     pub(crate) link: LinkId,
     pub(crate) author: AuthorId,
     /// Whether the link's first sync session has ended.
-    pub(crate) is_met: bool,
+    pub(crate) has_synced: bool,
 }
 
 impl Link {
     /// Returns whether the peer is a web wallet, and this node its hub.
-    pub(super) fn is_page(&self) -> bool {
+    pub(super) fn is_web_wallet(&self) -> bool {
         self.kind == LinkKind::Post && !self.initiator
     }
 
@@ -31,8 +31,8 @@ impl Link {
 }
 
 impl Links {
-    pub(crate) fn is_page(&self, id: LinkId) -> bool {
-        self.links.get(&id).is_some_and(Link::is_page)
+    pub(crate) fn is_web_wallet(&self, id: LinkId) -> bool {
+        self.links.get(&id).is_some_and(Link::is_web_wallet)
     }
 
     pub(crate) fn is_box(&self, id: LinkId) -> bool {
@@ -40,15 +40,15 @@ impl Links {
     }
 
     /// Sends a mailbox message, unless the peer's release does not support it.
-    pub(crate) fn say_if_known(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
+    pub(crate) fn send_if_supported(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
         let is_current = |link: &Link| link.peer.is_some_and(|peer| peer.is_current);
         if !matches!(message, Message::Card { .. }) || self.links.get(&id).is_some_and(is_current) {
-            self.say(step, id, message);
+            self.send_message(step, id, message);
         }
     }
 
     /// Returns whether a link's first sync session has ended.
-    pub(crate) fn is_met(&self, id: LinkId) -> bool {
+    pub(crate) fn has_synced(&self, id: LinkId) -> bool {
         self.links.get(&id).is_some_and(|link| link.in_sync.is_some())
     }
 
@@ -60,22 +60,26 @@ impl Links {
         self.links.front.iter().filter(|(_, link)| is_known(link)).map(|(id, _)| *id).collect()
     }
 
-    pub(crate) fn pages(&self, replica: &Replica) -> impl Iterator<Item = Page> {
-        self.links.front.iter().filter(|(_, link)| link.is_page()).filter_map(|(id, link)| {
+    pub(crate) fn web_wallets(&self, replica: &Replica) -> impl Iterator<Item = WebWallet> {
+        self.links.front.iter().filter(|(_, link)| link.is_web_wallet()).filter_map(|(id, link)| {
             let author = self.proven_peer(replica, *id)?;
-            Some(Page { link: *id, author, is_met: link.in_sync.is_some() })
+            Some(WebWallet { link: *id, author, has_synced: link.in_sync.is_some() })
         })
     }
 
     /// Returns the authenticated peers other than web wallets, such as other hubs and `hundi`
     /// nodes.
     pub(crate) fn neighbours(&self) -> impl Iterator<Item = AuthorId> {
-        self.links.front.values().filter(|link| !link.is_page()).filter_map(|link| link.proven)
+        self.links
+            .front
+            .values()
+            .filter(|link| !link.is_web_wallet())
+            .filter_map(|link| link.proven)
     }
 
     /// Relays another author's payment offer to authenticated peers other than web wallets. For an
     /// uncertified peer it counts against the rate limit.
-    pub(crate) fn pass_on(
+    pub(crate) fn relay_offer(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -83,19 +87,19 @@ impl Links {
         offer: &Message,
     ) {
         let others =
-            self.links.front.iter_mut().filter(|(id, link)| **id != from && !link.is_page());
+            self.links.front.iter_mut().filter(|(id, link)| **id != from && !link.is_web_wallet());
         let allowed = others.filter_map(|(id, link)| {
             let may = replica.is_certified(&link.proven?) || link.stranger_items.spend(step.now_ms);
             may.then_some(*id)
         });
         for id in allowed.collect::<Vec<_>>() {
-            self.say(step, id, offer);
+            self.send_message(step, id, offer);
         }
     }
 
     /// Returns whether a web wallet may have a courier parcel now, and if so starts its cooldown.
     /// Its key must be certified and not blocked.
-    pub(crate) fn may_carry(&mut self, now_ms: u64, replica: &Replica, id: LinkId) -> bool {
+    pub(crate) fn allow_parcel(&mut self, now_ms: u64, replica: &Replica, id: LinkId) -> bool {
         let is_vouched = self.honest_peer(replica, id).is_some();
         let Some(link) = self.links.get_mut(&id).filter(|_| is_vouched) else { return false };
         let is_due = link.parcel_ms.is_none_or(|last| last.abs_diff(now_ms) >= PARCEL_EVERY_MS);

@@ -50,26 +50,26 @@ pub(super) struct Letter {
 
 /// The quota that a letter counts against, so that no user can fill the mailbox for others.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Share {
+enum Quota {
     Payer(AuthorId),
     Payee(AuthorId),
-    Whomever,
+    Unaddressed,
 }
 
-impl Share {
+impl Quota {
     fn of(address: &Address, letter: &Letter) -> Self {
         match address.payee {
-            None => Self::Whomever,
+            None => Self::Unaddressed,
             Some(_) if letter.payment.is_some() => Self::Payer(address.payer),
             Some(payee) => Self::Payee(payee),
         }
     }
 
-    fn most(self) -> usize {
+    fn letters_max(self) -> usize {
         match self {
             Self::Payer(_) => LETTERS_PER_PAYER_MAX,
             Self::Payee(_) => LETTERS_PER_PAYEE_MAX,
-            Self::Whomever => LETTERS_TO_WHOMEVER_MAX,
+            Self::Unaddressed => LETTERS_TO_WHOMEVER_MAX,
         }
     }
 }
@@ -91,35 +91,36 @@ impl Letters {
     }
 
     /// Returns the letters for one payer's payments.
-    pub(super) fn of(&self, payer: &AuthorId) -> impl Iterator<Item = (&Address, &Letter)> {
+    pub(super) fn of_payer(&self, payer: &AuthorId) -> impl Iterator<Item = (&Address, &Letter)> {
         let first = Address { payer: *payer, entry: Hash([0; 32]), payee: None };
         self.0.range(first..).take_while(move |(address, _)| address.payer == first.payer)
     }
 
     /// Returns whether a payment from `payer` is waiting for `payee`.
     pub(super) fn is_waiting(&self, payer: &AuthorId, payee: &AuthorId) -> bool {
-        self.of(payer).any(|(it, letter)| it.payee == Some(*payee) && letter.payment.is_some())
+        self.of_payer(payer)
+            .any(|(it, letter)| it.payee == Some(*payee) && letter.payment.is_some())
     }
 
     /// Stores a letter. If its quota is full, it replaces the quota's oldest decided payment, or is
     /// dropped if there is none.
     pub(super) fn put(
         &mut self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         address: Address,
         letter: Letter,
     ) {
-        let share = Share::of(&address, &letter);
-        let beside = || self.iter().filter(|(address, held)| Share::of(address, held) == share);
-        let is_full = beside().count() >= share.most() || self.0.len() >= LETTERS_MAX;
+        let quota = Quota::of(&address, &letter);
+        let in_quota = || self.iter().filter(|(address, held)| Quota::of(address, held) == quota);
+        let is_full = in_quota().count() >= quota.letters_max() || self.0.len() >= LETTERS_MAX;
         if is_full && !self.0.contains_key(&address) {
-            round.step.reached(Cap::BoxLetters);
-            let decided = beside().filter(|(address, _)| !round.is_undecided(address));
+            context.step.limit_reached(Cap::BoxLetters);
+            let decided = in_quota().filter(|(address, _)| !context.is_undecided(address));
             let oldest = decided.min_by_key(|(_, held)| held.since).map(|(address, _)| *address);
             let Some(oldest) = oldest else { return };
-            self.remove(round.step, &oldest);
+            self.remove(context.step, &oldest);
         }
-        round.step.put_state(address.state_key(), &(address, &letter));
+        context.step.put_state(address.state_key(), &(address, &letter));
         self.0.insert(address, letter);
     }
 

@@ -45,28 +45,28 @@ impl ParcelBuilder {
 impl Mailbox {
     /// Sends a courier the parcel that it requested. An uncertified, blocked or rate-limited
     /// courier gets an empty one.
-    pub(crate) fn give_parcel(
+    pub(crate) fn send_parcel(
         &self,
-        round: &mut MailboxContext<'_, '_>,
+        context: &mut MailboxContext<'_, '_>,
         link: LinkId,
         own: Option<&Wallet>,
     ) {
-        let may = round.links.may_carry(round.step.now_ms, round.replica, link);
+        let is_allowed = context.links.allow_parcel(context.step.now_ms, context.replica, link);
         let ParcelBuilder { parcel, is_full, .. } =
-            if may { self.pack(round, own) } else { ParcelBuilder::default() };
+            if is_allowed { self.pack(context, own) } else { ParcelBuilder::default() };
         if is_full {
-            round.step.reached(Cap::ParcelBytes);
+            context.step.limit_reached(Cap::ParcelBytes);
         }
         for message in parcel::messages(parcel) {
-            round.links.say(round.step, link, &message);
+            context.links.send_message(context.step, link, &message);
         }
     }
 
     /// Builds a parcel. The village's own payers go first, because a hub that has synced with a
     /// gateway may hold a whole bank's payments.
-    fn pack(&self, round: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
-        let (replica, shelf) = (round.replica, &*round.step);
-        let devices: BTreeSet<AuthorId> = round.links.neighbours().collect();
+    fn pack(&self, context: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
+        let (replica, shelf) = (context.replica, &*context.step);
+        let devices: BTreeSet<AuthorId> = context.links.neighbours().collect();
         let payers = self.letters.iter().map(|(address, _)| address.payer);
         let village = payers.chain(self.villagers.iter()).chain(devices.iter().copied());
         let village: BTreeSet<AuthorId> = village.chain(own.map(Wallet::author)).collect();
@@ -77,7 +77,7 @@ impl Mailbox {
             self.pack_payer(&mut packing, id, author, shelf);
             // The bank responds only about authors in the parcel, so add the enrolment grant of an
             // idle user who is due a new limit.
-            let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < round.now();
+            let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < context.now();
             let newest = author.grants().next_back();
             let waits =
                 newest.is_some_and(|it| it.serial == Serial::ENROLMENT || is_due(it.not_before));
@@ -122,7 +122,7 @@ impl Mailbox {
         if author.proof().is_some() && author.freeze().is_none() {
             packing.add(shelf.item(&Key::Proof(*id)));
         }
-        let receipts = || self.letters.of(id).filter(|(_, letter)| letter.receipt.is_some());
+        let receipts = || self.letters.of_payer(id).filter(|(_, letter)| letter.receipt.is_some());
         for claim in author.entries().chain(author.cached()) {
             let pays = matches!(claim.kind, Kind::PAYMENT | Kind::REFUND);
             if packing.add(shelf.item(&Key::entry(*id, claim.id))) && pays {

@@ -12,7 +12,7 @@ use hundi_ledger::id::AuthorId;
 
 const PREFIX: &[u8] = b"villager/";
 /// Minimum interval between persisted visits of one user, in seconds.
-const AGAIN_S: u32 = 24 * 3600;
+const REFRESH_INTERVAL_S: u32 = 24 * 3600;
 
 /// The time of each user's last recorded visit, in Unix seconds.
 pub(super) struct RecentUsers(BTreeMap<AuthorId, u32>);
@@ -33,13 +33,13 @@ impl RecentUsers {
 
     /// Records a visit. Evicts users who have been absent for two weeks and, if the list is full,
     /// the least recent one.
-    pub(super) fn note(&mut self, step: &mut Step<'_>, villager: AuthorId, now: u32) {
-        if self.0.get(&villager).is_some_and(|last| last.abs_diff(now) < AGAIN_S) {
+    pub(super) fn record_visit(&mut self, step: &mut Step<'_>, villager: AuthorId, now: u32) {
+        if self.0.get(&villager).is_some_and(|last| last.abs_diff(now) < REFRESH_INTERVAL_S) {
             return;
         }
         self.0.remove(&villager);
         if self.0.len() >= VILLAGERS_MAX {
-            step.reached(Cap::BoxVillagers);
+            step.limit_reached(Cap::BoxVillagers);
         }
         while let Some((oldest, last)) = self.0.iter().min_by_key(|(_, last)| **last)
             && (self.0.len() >= VILLAGERS_MAX || last.saturating_add(LETTER_KEPT_S) < now)

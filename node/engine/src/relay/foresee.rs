@@ -32,10 +32,12 @@ impl Relay {
                         (entry.header().author, Claim::of(entry.header(), entry.id()));
                     let beside = coming.entry(author).or_default();
                     let repeats = |one: &Claim| one.id == claim.id || one.contradicts(&claim);
-                    (self.fits(&author, &claim, shelf) && !beside.iter().any(repeats)).then(|| {
-                        beside.push(claim);
-                        (author.key, entry.id(), entry.signature())
-                    })
+                    (self.would_admit(&author, &claim, shelf) && !beside.iter().any(repeats)).then(
+                        || {
+                            beside.push(claim);
+                            (author.key, entry.id(), entry.signature())
+                        },
+                    )
                 }
                 Item::Receipt(receipt) => {
                     let is_new =
@@ -61,7 +63,7 @@ impl Relay {
     }
 
     /// Returns whether an entry would join the replicated core if its signature is valid.
-    fn fits(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> bool {
+    fn would_admit(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> bool {
         if !self.replica.is_certified(author) {
             return false;
         }

@@ -15,9 +15,9 @@ const PREFIX: &[u8] = b"author/";
 /// summaries, whereas an unknown prefix would stop a wallet from opening.
 const DISPOSABLE_PREFIX: &[u8] = b"author/~";
 /// Key of the completion marker, which is stored while every author has a valid summary.
-const MARK_KEY: &[u8] = b"authors";
+const MARKER_KEY: &[u8] = b"authors";
 /// Version of the summary format. A store with another version is loaded in full.
-const MARK: u8 = 2;
+const FORMAT_VERSION: u8 = 2;
 
 impl Relay {
     /// Writes the summaries of changed authors in the same batch as their items. After a full load,
@@ -29,30 +29,30 @@ impl Relay {
             step.write_row(key, summary);
         }
         if !self.summarised && !self.replica.has_summaries() && step.has_writes() {
-            step.put_state(MARK_KEY.to_vec(), &mark(&self.replica));
+            step.put_state(MARKER_KEY.to_vec(), &marker_value(&self.replica));
             self.summarised = true;
         }
     }
 
     /// Returns whether summaries from a full load remain to be written.
-    pub(crate) fn owes_summaries(&self) -> bool {
+    pub(crate) fn has_summary_backlog(&self) -> bool {
         !self.summarised && self.replica.has_summaries()
     }
 }
 
 /// Returns the completion marker's value: the summary format version and the replica's scope.
-fn mark(replica: &Replica) -> (u8, u8, u64) {
-    (MARK, replica.scope().bits(), replica.scope().first())
+fn marker_value(replica: &Replica) -> (u8, u8, u64) {
+    (FORMAT_VERSION, replica.scope().bits(), replica.scope().first())
 }
 
-pub(crate) fn is_mark(key: &[u8]) -> bool {
-    key == MARK_KEY
+pub(crate) fn is_marker_key(key: &[u8]) -> bool {
+    key == MARKER_KEY
 }
 
 /// Returns whether a stored completion marker matches the current format and the scope of
 /// `replica`.
-pub(crate) fn marks(replica: &Replica, bytes: &[u8]) -> bool {
-    bytes == codec::encode(&mark(replica))
+pub(crate) fn marker_matches(replica: &Replica, bytes: &[u8]) -> bool {
+    bytes == codec::encode(&marker_value(replica))
 }
 
 pub(crate) fn is_summary(key: &[u8]) -> bool {

@@ -14,22 +14,22 @@ use hundi_ledger::verdict::payer;
 impl Wallet {
     /// Returns whether `signer` is the payee of an open outgoing payment.
     pub(crate) fn awaits_receipt(&self, signer: &AuthorId) -> bool {
-        self.awaiting(signer).next().is_some()
+        self.open_payments_to(signer).next().is_some()
     }
 
     /// Returns whether a receipt belongs to a payment that is no longer open, and so must be
     /// ignored.
-    pub(crate) fn is_done_with(&self, receipt: &Hash) -> bool {
+    pub(crate) fn is_receipt_obsolete(&self, receipt: &Hash) -> bool {
         self.receipts_done.contains(receipt)
     }
 
-    pub(crate) fn receipt_arrived(
+    pub(crate) fn handle_receipt(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
         receipt: &Verified<Signed<Receipt>>,
     ) {
-        let found = self.awaiting(&receipt.signer).find_map(|record| {
+        let found = self.open_payments_to(&receipt.signer).find_map(|record| {
             let (payee, key) = (&record.party.as_ref()?.author, self.content.get(&record.id)?);
             let said = payer::read_receipt(replica, receipt, payee, &record.id, key)?;
             Some((record.clone(), said))
@@ -49,7 +49,7 @@ impl Wallet {
     }
 
     /// Records a payee's unsigned "no verdict yet" reply, which shows that the offer was delivered.
-    pub(crate) fn not_now_arrived(
+    pub(crate) fn handle_deferral(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -63,7 +63,7 @@ impl Wallet {
         }
     }
     /// Returns the open outgoing payments and refunds to `payee`.
-    fn awaiting(&self, payee: &AuthorId) -> impl Iterator<Item = &Record> {
+    fn open_payments_to(&self, payee: &AuthorId) -> impl Iterator<Item = &Record> {
         self.open_records().filter(move |record| {
             record.outgoing && record.party.is_some_and(|party| party.author == *payee)
         })

@@ -15,12 +15,7 @@ use hundi_ledger::sort::OrderBy;
 impl Wallet {
     /// Checks an author's newest checkpoint for decided payments that the bank has lost, and marks
     /// them for resubmission.
-    pub(super) fn look_for_lost(
-        &mut self,
-        replica: &Replica,
-        shelf: &dyn Shelf,
-        author: &AuthorId,
-    ) {
+    pub(super) fn detect_lost(&mut self, replica: &Replica, shelf: &dyn Shelf, author: &AuthorId) {
         let kept = self.kept.iter().filter_map(|id| self.records.get(id));
         let kept: Vec<&Record> = kept.filter(|record| record.author() == *author).collect();
         if kept.is_empty() {
@@ -89,7 +84,7 @@ impl Wallet {
     /// Records a certified peer as a carrier of every open payment in the `compared` ranges, which
     /// a sync session found equal on both sides. Merely sending an entry does not count, as it may
     /// not have arrived.
-    pub(crate) fn all_carried(
+    pub(crate) fn record_carrier(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,

@@ -18,13 +18,13 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 impl Wallet {
     /// Caches a checkpoint received on a link. The payments sent after it may be too old to be
     /// listed in the newer checkpoint that the replica holds.
-    pub(crate) fn remember(&mut self, checkpoint: Signed<Checkpoint>) {
-        self.told.push_front(checkpoint);
-        self.told.truncate(TOLD_CHECKPOINTS_MAX);
+    pub(crate) fn cache_checkpoint(&mut self, checkpoint: Signed<Checkpoint>) {
+        self.recent_checkpoints.push_front(checkpoint);
+        self.recent_checkpoints.truncate(TOLD_CHECKPOINTS_MAX);
     }
 
     /// Returns the bank's outcome for an entry, if the current or a cached checkpoint lists it.
-    pub(super) fn decided(
+    pub(super) fn known_outcome(
         &self,
         replica: &Replica,
         shelf: &dyn Shelf,
@@ -33,7 +33,7 @@ impl Wallet {
         let (header, trust) = (entry.header(), replica.trust());
         let author = replica.author(&header.author, shelf)?;
         let held = author.checkpoint_in_effect(trust).map(|held| &***held);
-        let told = self.told.iter().map(|told| &**told);
+        let told = self.recent_checkpoints.iter().map(|told| &**told);
         let told = told.filter(|told| told.author == header.author && trust.honours(*told));
         held.into_iter().chain(told).find_map(|it| it.outcome(header.sequence(), &entry.id()))
     }
@@ -54,7 +54,7 @@ impl Wallet {
         let before = sale.iter().flat_map(|sale| self.parts_of(sale));
         let before = before.filter(|part| part.state == PaymentState::Settled);
         let settled = sum(before.chain([&record]).map(|part| part.sum));
-        sale.into_iter().for_each(|sale| self.join(step, record.id, sale));
+        sale.into_iter().for_each(|sale| self.add_part(step, record.id, sale));
         if let Purpose::Payment { request, .. } = record.purpose
             && outcome == Outcome::Settled
             && let Some(request) = self.requests.get_mut(&request)
@@ -69,10 +69,10 @@ impl Wallet {
         }
         let key = Key::entry(record.author(), record.id);
         if !holds(replica, step, &key) {
-            step.keep_item(key, Item::Entry((*arrived.entry).clone()).encode());
+            step.put_wallet_item(key, Item::Entry((*arrived.entry).clone()).encode());
         }
         self.record_changed(step, replica, record);
-        sale.into_iter().for_each(|sale| self.judge_sale(step, replica, &sale, None));
-        self.errands.extend(source.map(WalletEffect::AnswerSoon));
+        sale.into_iter().for_each(|sale| self.validate_sale(step, replica, &sale, None));
+        self.effects.extend(source.map(WalletEffect::SyncSoon));
     }
 }

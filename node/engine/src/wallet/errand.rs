@@ -25,5 +25,5 @@ pub(crate) enum WalletEffect {
     /// this device's name card.
     Answered(Hash),
     /// Schedules an early sync session, which confirms a notification from the peer.
-    AnswerSoon(LinkId),
+    SyncSoon(LinkId),
 }

@@ -13,7 +13,7 @@ use hundi_ledger::replica::{Replica, Shelf};
 impl Wallet {
     /// Returns a double-spend proof if an incoming entry or its `previous` header contradicts the
     /// other, or a header that this device holds.
-    pub(crate) fn proof_by(
+    pub(crate) fn find_proof(
         &self,
         replica: &Replica,
         shelf: &dyn Shelf,
@@ -27,12 +27,14 @@ impl Wallet {
         previous
             .and_then(|previous| Proof::new(&self.network, previous, &entry))
             .or_else(|| replica.proof_by(previous?, shelf))
-            .or_else(|| previous.into_iter().chain([&entry]).find_map(|it| self.proof_by_kept(it)))
+            .or_else(|| {
+                previous.into_iter().chain([&entry]).find_map(|it| self.find_proof_in_history(it))
+            })
     }
 
     /// Returns a double-spend proof if `header` contradicts a header in the wallet's retained
     /// records.
-    fn proof_by_kept(&self, header: &Verified<SignedHeader>) -> Option<Verified<Proof>> {
+    fn find_proof_in_history(&self, header: &Verified<SignedHeader>) -> Option<Verified<Proof>> {
         let claim = claim(&self.network, header);
         let mut kept = self.open.iter().chain(&self.kept).filter_map(|id| {
             let record = self.records.get(id)?;

@@ -42,7 +42,9 @@ impl Wallet {
             Plaintext::Payment(body) => {
                 let sale = self.parts.get(id).copied();
                 let request = self.requests.get(&body.request).filter(|request| {
-                    request.answered.is_none_or(|answered| self.is_one(id, sale, &answered))
+                    request
+                        .answered
+                        .is_none_or(|answered| self.is_same_payment(id, sale, &answered))
                 });
                 request.map_or(Expected::Unknown, |request| Expected::Request {
                     currency: request.currency,
@@ -61,7 +63,7 @@ impl Wallet {
                     currency: original.currency,
                     unreturned: original
                         .sum
-                        .sub(self.returned_besides(&original.id, Some(id)))
+                        .sub(self.refunded_excluding(&original.id, Some(id)))
                         .unwrap_or_default(),
                 })
             }
@@ -71,7 +73,7 @@ impl Wallet {
 
     /// Validates a pending payment. Signs a final verdict, or sends "no verdict yet" on the `reply`
     /// link.
-    pub(super) fn judge(
+    pub(super) fn validate_payment(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -79,17 +81,17 @@ impl Wallet {
         reply: Option<LinkId>,
     ) {
         if let Some(sale) = self.parts.get(id).copied() {
-            return self.judge_sale(step, replica, &sale, reply.map(|link| (*id, link)));
+            return self.validate_sale(step, replica, &sale, reply.map(|link| (*id, link)));
         }
-        if let Some(judgement) = self.judgement(step, replica, id) {
-            self.answer(step, replica, id, judgement, reply);
+        if let Some(judgement) = self.evaluate(step, replica, id) {
+            self.apply_judgement(step, replica, id, judgement, reply);
         }
     }
 
     /// Validates all parts of a multi-part payment before signing any verdict. If one is refused
     /// all are, and if one must wait all do. `reply` is the part that was just offered, and its
     /// link.
-    pub(super) fn judge_sale(
+    pub(super) fn validate_sale(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -97,9 +99,9 @@ impl Wallet {
         reply: Option<(Hash, LinkId)>,
     ) {
         let parts = self.parts_of(sale);
-        let judged = |part: &&Record| Some((part.id, self.judgement(step, replica, &part.id)?));
+        let judged = |part: &&Record| Some((part.id, self.evaluate(step, replica, &part.id)?));
         let judged: Vec<(Hash, Judgement)> = parts.iter().filter_map(judged).collect();
-        let is_nothing = |part: &&Record| {
+        let has_failed = |part: &&Record| {
             matches!(
                 part.state,
                 PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed
@@ -108,11 +110,12 @@ impl Wallet {
         // If the first part arrived after the request expired, the bank decides, as for a
         // single-part payment.
         let ends = self.requests.get(&sale.request).map_or(u32::MAX, |request| request.expires);
-        let was_left = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
+        let has_timed_out = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
         let (mut refusal, mut waits) = (None, None);
         let is_settled = |id| {
             let waiting = self.waiting.get(id);
-            waiting.and_then(|it| self.decided(replica, step, &it.entry)) == Some(Outcome::Settled)
+            waiting.and_then(|it| self.known_outcome(replica, step, &it.entry))
+                == Some(Outcome::Settled)
         };
         for (id, judgement) in &judged {
             match judgement {
@@ -124,9 +127,9 @@ impl Wallet {
         }
         if self.lacks_part(sale) {
             waits = Some(DeferReason::MissingPrevious);
-            refusal = refusal.or(was_left.then_some(PayeeVerdict::RefusedMismatch));
+            refusal = refusal.or(has_timed_out.then_some(PayeeVerdict::RefusedMismatch));
         }
-        let spoilt = parts.iter().any(is_nothing).then_some(PayeeVerdict::RefusedMismatch);
+        let spoilt = parts.iter().any(has_failed).then_some(PayeeVerdict::RefusedMismatch);
         // If the bank has decided every part held here, the payee was offline and keeps the settled
         // parts.
         if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
@@ -138,7 +141,7 @@ impl Wallet {
                 _ => judgement,
             };
             let link = reply.filter(|(offered, _)| *offered == id).map(|(_, link)| link);
-            self.answer(step, replica, &id, judgement, link);
+            self.apply_judgement(step, replica, &id, judgement, link);
         }
     }
 
@@ -162,15 +165,15 @@ impl Wallet {
                 let reopened = self.reopen(replica, &part, step);
                 self.waiting.extend(reopened.map(|waiting| (part.id, waiting)));
             }
-            self.answer(step, replica, &part.id, Judgement::Refuse(verdict), None);
+            self.apply_judgement(step, replica, &part.id, Judgement::Refuse(verdict), None);
         }
     }
 
     /// Evaluates one pending payment on its own, ignoring any other parts.
-    fn judgement(&self, step: &Step<'_>, replica: &Replica, id: &Hash) -> Option<Judgement> {
+    fn evaluate(&self, step: &Step<'_>, replica: &Replica, id: &Hash) -> Option<Judgement> {
         let waiting = self.waiting.get(id).filter(|_| !self.log.is_stopped())?;
         let author = waiting.entry.header().author;
-        let decided = self.decided(replica, step, &waiting.entry);
+        let decided = self.known_outcome(replica, step, &waiting.entry);
         if decided == Some(Outcome::Settled) && self.is_unwanted(waiting) {
             return Some(Judgement::Refuse(PayeeVerdict::RefusedRequest));
         }
@@ -192,7 +195,7 @@ impl Wallet {
     }
 
     /// Signs a receipt for a final judgement, or sends "no verdict yet" on the `reply` link.
-    fn answer(
+    fn apply_judgement(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -206,18 +209,18 @@ impl Wallet {
         let author = waiting.entry.header().author;
         match judgement {
             Judgement::NotNow(DeferReason::Decided)
-                if self.decided(replica, step, &waiting.entry).is_some() =>
+                if self.known_outcome(replica, step, &waiting.entry).is_some() =>
             {
                 self.reply_not_now(reply, *id, DeferReason::Decided);
             }
             Judgement::Accept { freezes_epoch, checkpoint, unsure } => {
                 let verdict = PayeeVerdict::Accepted;
                 let statement = Statement { entry: *id, verdict, freezes_epoch, checkpoint };
-                self.conclude(step, replica, statement, unsure);
+                self.sign_receipt(step, replica, statement, unsure);
             }
             Judgement::Refuse(verdict) => {
                 let refusal = refusal(replica, step, &author, *id, verdict);
-                self.conclude(step, replica, refusal, false);
+                self.sign_receipt(step, replica, refusal, false);
             }
             Judgement::NotNow(reason) => {
                 let held = self.records.get(id).filter(|held| held.not_now != Some(reason));
@@ -233,7 +236,7 @@ impl Wallet {
     }
 
     /// Signs the only receipt for a payment, and queues it for delivery to the payer.
-    fn conclude(
+    fn sign_receipt(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -273,28 +276,28 @@ impl Wallet {
         self.reply_receipt(link, bytes.clone());
         let source = link.map_or(Source::Local, Source::Link);
         let (key, item) = (Key::receipt(me, receipt.id()), VerifiedItem::Receipt(receipt));
-        self.errands.push(WalletEffect::Carry { key, item, bytes, source });
-        self.errands.push(WalletEffect::Answered(id));
+        self.effects.push(WalletEffect::Carry { key, item, bytes, source });
+        self.effects.push(WalletEffect::Answered(id));
         let entry = Key::entry(payer, id);
         if !is_core(replica, step, &entry) {
-            self.errands.push(WalletEffect::Forward(entry));
+            self.effects.push(WalletEffect::Forward(entry));
         }
     }
 
     fn reply_receipt(&mut self, link: Option<LinkId>, receipt: Vec<u8>) {
         if let (Some(link), Ok(receipt)) = (link, List::new(receipt)) {
-            self.errands.push(WalletEffect::Reply { link, reply: Reply::Receipt(receipt) });
+            self.effects.push(WalletEffect::Reply { link, reply: Reply::Receipt(receipt) });
         }
     }
 
     pub(super) fn reply_not_now(&mut self, link: Option<LinkId>, entry: Hash, reason: DeferReason) {
         let reply = Reply::NotNow { entry, reason };
-        self.errands.extend(link.map(|link| WalletEffect::Reply { link, reply }));
+        self.effects.extend(link.map(|link| WalletEffect::Reply { link, reply }));
     }
 
     /// Revalidates the pending payments of one author or bank, or all of them if `subject` is
     /// `None`.
-    pub(super) fn judge_waiting(
+    pub(super) fn revalidate_waiting(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -311,22 +314,22 @@ impl Wallet {
         let waiting = self.waiting.iter().filter(|(_, waiting)| concerned(waiting));
         let ids: Vec<Hash> = waiting.map(|(id, _)| *id).collect();
         for id in ids {
-            self.judge(step, replica, &id, None);
+            self.validate_payment(step, replica, &id, None);
         }
     }
 
     /// Revalidates pending payments periodically, because the passage of time can change the
     /// result.
     pub(crate) fn tick(&mut self, step: &mut Step<'_>, replica: &Replica) {
-        if step.now_ms >= self.judged_ms.saturating_add(JUDGE_AGAIN_MS) {
-            self.judged_ms = step.now_ms;
-            self.judge_waiting(step, replica, None);
+        if step.now_ms >= self.validated_ms.saturating_add(JUDGE_AGAIN_MS) {
+            self.validated_ms = step.now_ms;
+            self.revalidate_waiting(step, replica, None);
         }
     }
 
     /// Returns when the next revalidation is due, if any payment is pending.
     pub(crate) fn due_ms(&self) -> Option<u64> {
-        (!self.waiting.is_empty()).then(|| self.judged_ms.saturating_add(JUDGE_AGAIN_MS))
+        (!self.waiting.is_empty()).then(|| self.validated_ms.saturating_add(JUDGE_AGAIN_MS))
     }
 }
 

@@ -76,12 +76,12 @@ impl Wallet {
     ) {
         let kept: Vec<Key> = self.kept_keys().collect();
         let payers: BTreeSet<AuthorId> = kept.iter().filter_map(Key::author).collect();
-        payers.iter().for_each(|payer| self.look_for_lost(replica, shelf, payer));
+        payers.iter().for_each(|payer| self.detect_lost(replica, shelf, payer));
         let open: Vec<Record> = self.open_records().cloned().collect();
         let entries = open.iter().map(|record| Key::entry(record.author(), record.id));
         for key in kept.into_iter().chain(entries) {
             if !holds(replica, shelf, &key) {
-                stored.set_aside(key);
+                stored.mark_wallet_only(key);
             }
         }
         for record in open {

@@ -27,7 +27,7 @@ pub(super) const NAME_PREFIX: &[u8] = b"name/";
 pub(super) struct Names {
     stored: BTreeMap<AuthorId, Signed<Grant>>,
     /// Recent cards of authors who are not counterparties yet, in case a payment follows.
-    heard: VecDeque<Signed<Grant>>,
+    unmatched: VecDeque<Signed<Grant>>,
     parties: BTreeSet<AuthorId>,
     /// Parties whose names have yet to be looked up.
     new_parties: Vec<AuthorId>,
@@ -69,21 +69,21 @@ impl Names {
 impl Wallet {
     /// Stores a verified name card if it is this device's or a counterparty's, and otherwise caches
     /// it in memory.
-    pub(crate) fn take_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) {
+    pub(crate) fn add_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) {
         if card.author == self.keys.author || self.names.parties.contains(&card.author) {
             self.names.store(step, card);
         } else {
-            self.names.heard.push_back(card);
-            if self.names.heard.len() > HEARD_CARDS_MAX {
-                self.names.heard.pop_front();
+            self.names.unmatched.push_back(card);
+            if self.names.unmatched.len() > HEARD_CARDS_MAX {
+                self.names.unmatched.pop_front();
             }
         }
     }
 
     /// Persists the names of new counterparties.
-    pub(crate) fn keep_names(&mut self, step: &mut Step<'_>, replica: &Replica) {
+    pub(crate) fn store_new_names(&mut self, step: &mut Step<'_>, replica: &Replica) {
         for party in core::mem::take(&mut self.names.new_parties) {
-            let heard = self.names.heard.iter().filter(|card| card.author == party);
+            let heard = self.names.unmatched.iter().filter(|card| card.author == party);
             let mut cards: Vec<Signed<Grant>> = heard.cloned().collect();
             if !self.names.stored.contains_key(&party) {
                 cards.extend(named_grant(replica, step, &party));

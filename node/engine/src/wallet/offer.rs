@@ -93,7 +93,7 @@ impl Wallet {
         id: &Hash,
     ) -> Option<Vec<Vec<u8>>> {
         let record = self.records.get(id)?;
-        let parts = self.together(record);
+        let parts = self.related_parts(record);
         if record.outgoing {
             let (mut messages, mut records) = (Vec::new(), Vec::new());
             for offer in parts.iter().filter_map(|it| self.draft_offer(replica, shelf, &it.id)) {

@@ -57,7 +57,7 @@ impl Wallet {
             let grants = payer::grants_in_use(replica, shelf, &log, now).into_iter();
             let next = grants.map(|grant| (grant, most(grant))).find(|(_, part)| !part.is_zero());
             let Some((grant, part)) = next else { break };
-            if !self.as_if_signed(&mut log, grant, part) {
+            if !self.simulate_payment(&mut log, grant, part) {
                 break;
             }
             rest = rest.sub(part).unwrap_or_default();
@@ -67,7 +67,7 @@ impl Wallet {
     }
 
     /// Checks that these amounts can be paid one after another.
-    pub(super) fn can_promise(
+    pub(super) fn check_spendable(
         &self,
         step: &Step<'_>,
         replica: &Replica,
@@ -76,13 +76,13 @@ impl Wallet {
         let mut log = self.log.clone();
         sums.try_for_each(|sum| {
             let grant = payer::grant_for(replica, step, &log, sum, step.now())?;
-            self.as_if_signed(&mut log, grant, sum).then_some(()).ok_or(SpendError::NoGrant)
+            self.simulate_payment(&mut log, grant, sum).then_some(()).ok_or(SpendError::NoGrant)
         })
     }
 
     /// Appends an unsigned payment to a scratch copy of the log. Returns false if the log rejects
     /// it.
-    fn as_if_signed(&self, log: &mut Log, grant: &Grant, sum: Amount) -> bool {
+    fn simulate_payment(&self, log: &mut Log, grant: &Grant, sum: Amount) -> bool {
         let header = log.draft(Kind::PAYMENT, grant.serial, sum, 0);
         header.is_ok_and(|header| log.append(Claim::of(&header, header.id(&self.network))))
     }
@@ -106,7 +106,7 @@ impl Wallet {
     }
 
     /// Persists and indexes that an entry is part of a multi-part payment.
-    pub(super) fn join(&mut self, step: &mut Step<'_>, id: Hash, sale: Sale) {
+    pub(super) fn add_part(&mut self, step: &mut Step<'_>, id: Hash, sale: Sale) {
         step.put_state([PART_PREFIX, &id.0].concat(), &sale);
         self.index_part(id, sale);
     }
@@ -117,7 +117,7 @@ impl Wallet {
     }
 
     /// Removes an entry from its multi-part payment, if it has one.
-    pub(super) fn leave(&mut self, step: &mut Step<'_>, id: &Hash) {
+    pub(super) fn remove_part(&mut self, step: &mut Step<'_>, id: &Hash) {
         let Some(sale) = self.parts.remove(id) else { return };
         step.delete_state([PART_PREFIX, &id.0].concat());
         if self.sales.get_mut(&sale).is_some_and(|parts| parts.remove(id) && parts.is_empty()) {
@@ -140,7 +140,7 @@ impl Wallet {
 
     /// Returns a record and those signed with it, in log order: all parts of a payment, or of its
     /// refund.
-    pub(super) fn together<'a>(&'a self, record: &'a Record) -> Vec<&'a Record> {
+    pub(super) fn related_parts<'a>(&'a self, record: &'a Record) -> Vec<&'a Record> {
         let (paid, is_refund) = match &record.purpose {
             Purpose::Refund { original } => (original, true),
             _ => (&record.id, false),

@@ -39,7 +39,7 @@ impl Wallet {
             return Err(PayError::Own);
         }
         if let Some(made) = self.payment_for(request).filter(|_| !again) {
-            let made = self.together(made);
+            let made = self.related_parts(made);
             let asked = total(&made);
             if amount.is_some_and(|amount| amount != asked) {
                 return Err(PayError::AmountDiffers { asked });
@@ -58,9 +58,9 @@ impl Wallet {
             Err(error) if error == SpendError::Barred || !request.takes_parts() => {
                 return Err(error.into());
             }
-            Err(error) => self.in_parts(step, replica, amount, error)?,
+            Err(error) => self.split_payment(step, replica, amount, error)?,
         };
-        parts.iter().try_for_each(|(grant, _)| allows(grant, request, category))?;
+        parts.iter().try_for_each(|(grant, _)| check_grant_terms(grant, request, category))?;
         let memo = memo.unwrap_or_else(|| request.memo.clone());
         let first = self.log.next_sequence().unwrap_or_default();
         let sale = Sale { payer: me, request: request.request, first, whole: amount };
@@ -86,7 +86,7 @@ impl Wallet {
                 memo: memo.clone(),
             };
             let id = self.sign(step, draft)?;
-            sale.into_iter().for_each(|sale| self.join(step, id, sale));
+            sale.into_iter().for_each(|sale| self.add_part(step, id, sale));
             made.push(id);
         }
         self.offer_all(&made)
@@ -94,7 +94,7 @@ impl Wallet {
 
     /// Splits an amount that failed with `error` as a single entry. If splitting fails too, the
     /// error reports the most that can be paid in parts.
-    fn in_parts(
+    fn split_payment(
         &self,
         step: &Step<'_>,
         replica: &Replica,
@@ -116,7 +116,7 @@ impl Wallet {
     /// Queues an offer for each part of a payment. Returns the first part's id, which identifies
     /// the payment.
     fn offer_all(&mut self, entries: &[Hash]) -> Result<Hash, PayError> {
-        self.errands.extend(entries.iter().copied().map(WalletEffect::Offer));
+        self.effects.extend(entries.iter().copied().map(WalletEffect::Offer));
         entries.first().copied().ok_or(PayError::ZeroAmount)
     }
 
@@ -151,8 +151,8 @@ impl Wallet {
         replica: &Replica,
         limit: Amount,
     ) -> Result<Hash, SignError> {
-        let grant = self.grant_for_nothing(step, replica, false)?;
-        self.ask_under(step, replica, &grant, limit)
+        let grant = self.zero_spend_grant(step, replica, false)?;
+        self.sign_grant_request(step, replica, &grant, limit)
     }
 
     /// Returns the newest payment that this device made for a request.
@@ -169,7 +169,11 @@ impl Wallet {
 }
 
 /// Checks that a grant's currency and policy allow paying a request.
-fn allows(grant: &Grant, request: &PaymentRequest, category: u8) -> Result<(), PayError> {
+fn check_grant_terms(
+    grant: &Grant,
+    request: &PaymentRequest,
+    category: u8,
+) -> Result<(), PayError> {
     if grant.currency != request.currency {
         return Err(PayError::Currency { asked: request.currency, granted: grant.currency });
     }

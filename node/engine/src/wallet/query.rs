@@ -191,7 +191,7 @@ impl Wallet {
             currency: self.currency(replica, shelf),
             grant: grants.last().copied(),
             in_parts: grants.iter().map(|grant| grant.cap).fold(in_parts, Amount::max),
-            asked: self.wish(replica, shelf),
+            asked: self.requested_limit(replica, shelf),
             ended: grants.is_empty() && self.ended_by_owner().is_some(),
             barred,
             receives_only: !granted && !has_paid,
@@ -240,7 +240,7 @@ impl Wallet {
     }
 }
 
-pub(super) fn sureness(replica: &Replica, record: &Record) -> PaymentAssurance {
+pub(super) fn assurance(replica: &Replica, record: &Record) -> PaymentAssurance {
     let author = record.author();
     let barred = replica.is_proven(&author) || replica.is_frozen(&author);
     match record.state {
@@ -256,7 +256,7 @@ fn view(wallet: &Wallet, replica: &Replica, shelf: &dyn Shelf, record: &Record) 
     let header = &record.signed.header;
     let party = record.party.map(|party| party.author);
     let name = party.and_then(|party| wallet.name(replica, shelf, &party));
-    let (together, sale) = (wallet.together(record), wallet.parts.get(&record.id));
+    let (together, sale) = (wallet.related_parts(record), wallet.parts.get(&record.id));
     let is_part = sale.is_some() || together.len() > 1;
     PaymentView {
         parts: together.iter().filter(|_| is_part).map(|part| part.id).collect(),
@@ -265,7 +265,7 @@ fn view(wallet: &Wallet, replica: &Replica, shelf: &dyn Shelf, record: &Record) 
         outgoing: record.outgoing,
         purpose: record.purpose.clone(),
         state: record.state,
-        sureness: sureness(replica, record),
+        sureness: assurance(replica, record),
         party,
         name,
         sum: record.sum,

@@ -33,7 +33,7 @@ impl Wallet {
         amount: Amount,
     ) -> Result<Vec<Hash>, PayError> {
         let mut on_way: Vec<&Record> =
-            self.open_records().filter(|it| it.is_on_way_back()).collect();
+            self.open_records().filter(|it| it.is_pending_recall()).collect();
         on_way.order_by(|record| record.sequence());
         let lacks = on_way.iter().fold(amount, |rest, it| rest.sub(it.sum).unwrap_or_default());
         let mut entries: Vec<Hash> = on_way.iter().map(|record| record.id).collect();

@@ -26,11 +26,11 @@ use hundi_ledger::verdict::payee::DeferReason;
 pub(crate) enum EntryRelevance {
     /// The entry needs no action from the wallet.
     #[default]
-    Others,
+    Unrelated,
     /// A payment that was already answered. Its receipt is sent again.
     Answered,
     /// An entry under this device's key that this device did not sign.
-    Foreign,
+    ClonedKey,
     /// A payment to this device.
     Paid(DecryptedBody),
 }
@@ -38,7 +38,7 @@ pub(crate) enum EntryRelevance {
 impl Wallet {
     /// Classifies an entry, and resends its receipt if it is offered again. A held entry that is
     /// not being offered was classified before, so it is not decrypted again.
-    pub(crate) fn look(
+    pub(crate) fn classify_entry(
         &mut self,
         replica: &Replica,
         shelf: &dyn Shelf,
@@ -50,13 +50,14 @@ impl Wallet {
             return EntryRelevance::Answered;
         }
         let claim = Claim::of(entry.header(), entry.id());
-        if self.is_foreign(&entry.header().author, &claim) {
-            return EntryRelevance::Foreign;
+        if self.is_signed_elsewhere(&entry.header().author, &claim) {
+            return EntryRelevance::ClonedKey;
         }
         if is_held && offered_on.is_none() {
-            return EntryRelevance::Others;
+            return EntryRelevance::Unrelated;
         }
-        self.open_entry(replica, shelf, entry).map_or(EntryRelevance::Others, EntryRelevance::Paid)
+        self.open_entry(replica, shelf, entry)
+            .map_or(EntryRelevance::Unrelated, EntryRelevance::Paid)
     }
 
     /// Decrypts an entry as its payee. Returns `None` if it does not pay this device.
@@ -76,7 +77,7 @@ impl Wallet {
         let grant = author.grant_in_effect(trust, bank_time, header.serial).or_else(|| {
             // A decided entry may outlive its spending grant. The enrolment grant has the same
             // encryption key.
-            self.decided(replica, shelf, entry)?;
+            self.known_outcome(replica, shelf, entry)?;
             author.grant_in_effect(trust, bank_time, Serial::ENROLMENT)
         })?;
         let secret = &self.keys.sealing;
@@ -112,11 +113,11 @@ impl Wallet {
                 record.store(step);
                 self.index(record);
             }
-            return self.judge(step, replica, &id, link);
+            return self.validate_payment(step, replica, &id, link);
         }
         // A decided payment needs no verdict, unless it is settled but unwanted and must be
         // refused.
-        let decided = self.decided(replica, step, &arrived.entry);
+        let decided = self.known_outcome(replica, step, &arrived.entry);
         let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(&arrived);
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {
             return self.receive_decided(step, replica, &arrived, outcome, source);
@@ -130,20 +131,20 @@ impl Wallet {
             self.drop_waiting(step, replica);
         }
         let Some(record) = received_record(step, replica, &arrived) else { return };
-        self.sale_of(&arrived).into_iter().for_each(|sale| self.join(step, id, sale));
+        self.sale_of(&arrived).into_iter().for_each(|sale| self.add_part(step, id, sale));
         record.store(step);
         step.event(Event::PaymentChanged { id, state: record.state });
         let key = Key::entry(author, id);
         if !holds(replica, step, &key) {
-            step.keep_item(key, Item::Entry((*arrived.entry).clone()).encode());
+            step.put_wallet_item(key, Item::Entry((*arrived.entry).clone()).encode());
         }
         self.index(record);
         self.waiting.insert(id, arrived);
         if is_unwanted {
-            self.judge(step, replica, &id, link);
+            self.validate_payment(step, replica, &id, link);
         }
         self.update(step, replica, Subject::Author(author));
-        self.judge(step, replica, &id, link);
+        self.validate_payment(step, replica, &id, link);
     }
 
     /// Evicts the oldest pending payment of the payer with the most. It is validated again if it is
@@ -163,7 +164,7 @@ impl Wallet {
         self.waiting.remove(&id);
         self.open.remove(&id);
         self.records.remove(&id);
-        self.leave(step, &id);
+        self.remove_part(step, &id);
         step.delete_state(state_key(&id));
         let key = Key::entry(author, id);
         if !holds(replica, step, &key) {

@@ -112,7 +112,7 @@ impl Record {
     }
 
     /// Returns whether this is a recall that the bank has not decided yet.
-    pub(super) fn is_on_way_back(&self) -> bool {
+    pub(super) fn is_pending_recall(&self) -> bool {
         self.is_recall() && self.is_undecided()
     }
 
@@ -161,15 +161,15 @@ impl Record {
 
     /// Returns whether a refund counts towards the amount refunded. An outgoing refund counts from
     /// signing, and an incoming one from acceptance. A refused one never counts, even if settled.
-    pub(super) fn returns(&self) -> bool {
+    pub(super) fn is_effective_refund(&self) -> bool {
         let accepted = self.verdict == Some(PayeeVerdict::Accepted);
-        let comes = match self.state {
+        let counts = match self.state {
             PaymentState::Received | PaymentState::Settled => true,
             PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed => false,
             PaymentState::Signed | PaymentState::Delivered => self.outgoing,
             PaymentState::Contested => self.outgoing || accepted,
         };
-        comes && !self.is_refused()
+        counts && !self.is_refused()
     }
 
     pub(super) fn state_key(&self) -> Vec<u8> {
@@ -182,7 +182,7 @@ impl Record {
 
     /// Derives the state from the bank's outcome, the payee's verdict and expiry. The outcome takes
     /// precedence.
-    fn derive(&self, lapsed: bool) -> PaymentState {
+    fn derive_state(&self, lapsed: bool) -> PaymentState {
         match self.outcome {
             Some(Outcome::Settled) => return PaymentState::Settled,
             Some(Outcome::Contested) => return PaymentState::Contested,
@@ -200,8 +200,8 @@ impl Record {
     }
 
     /// Recomputes the state. Returns whether it changed.
-    pub(super) fn settle_state(&mut self, lapsed: bool) -> bool {
-        let state = self.derive(lapsed);
+    pub(super) fn update_state(&mut self, lapsed: bool) -> bool {
+        let state = self.derive_state(lapsed);
         core::mem::replace(&mut self.state, state) != state
     }
 

@@ -33,7 +33,7 @@ impl Wallet {
         let original = self.records.get(&payment).ok_or(RefundError::Unknown)?;
         let paid = !original.outgoing && matches!(original.purpose, Purpose::Payment { .. });
         let party = original.party.filter(|_| paid).ok_or(RefundError::Unknown)?;
-        let mut parts = self.together(original);
+        let mut parts = self.related_parts(original);
         parts.retain(|it| matches!(it.state, PaymentState::Received | PaymentState::Settled));
         if parts.is_empty() {
             return Err(RefundError::NotReceived);
@@ -59,17 +59,17 @@ impl Wallet {
         }
         if party.author.bank != self.keys.author.bank && shares.len() > 1 {
             let shares = shares.iter().map(|(_, share)| *share);
-            self.can_promise(step, replica, shares).map_err(RefundError::OtherBank)?;
+            self.check_spendable(step, replica, shares).map_err(RefundError::OtherBank)?;
         }
         let mut made = Vec::new();
         for (part, share) in shares {
-            made.push(self.give_back(step, replica, &part, party, share, &memo)?);
+            made.push(self.sign_refund(step, replica, &part, party, share, &memo)?);
         }
         made.first().copied().ok_or(RefundError::Sum { left })
     }
 
     /// Signs and offers a refund of `sum` for one entry.
-    fn give_back(
+    fn sign_refund(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -93,7 +93,7 @@ impl Wallet {
         };
         let id = self.sign(step, draft)?;
         self.refund_changed(step, &original.id);
-        self.errands.push(WalletEffect::Offer(id));
+        self.effects.push(WalletEffect::Offer(id));
         Ok(id)
     }
 
@@ -118,7 +118,7 @@ impl Wallet {
             spent if original.author().bank != self.keys.author.bank => {
                 Err(RefundError::OtherBank(spent.err().unwrap_or(SpendError::NoGrant)))
             }
-            _ => match self.grant_for_nothing(step, replica, true) {
+            _ => match self.zero_spend_grant(step, replica, true) {
                 Err(SignError::NoGrant) if self.ended_by_owner().is_some() => {
                     Err(RefundError::Ended)
                 }

@@ -24,7 +24,7 @@ enum Renewal {
     /// A grant request under the newer grant, which closes the older one.
     Next(Grant),
     /// No grant is usable: a grant request, then a close that releases the rest of all grants.
-    Anew(Grant),
+    Restart(Grant),
 }
 
 impl Wallet {
@@ -32,11 +32,11 @@ impl Wallet {
     /// gateway, or with a peer that may carry the request there.
     pub(crate) fn renew(&mut self, step: &mut Step<'_>, replica: &Replica, is_gateway: bool) {
         let Some(renewal) = self.renewal(step, replica, is_gateway) else { return };
-        let (Renewal::Next(grant) | Renewal::Anew(grant)) = &renewal;
+        let (Renewal::Next(grant) | Renewal::Restart(grant)) = &renewal;
         // Repeat the owner's requested limit until the bank answers it.
-        let wish = self.wish(replica, step).unwrap_or_default();
-        let asked = self.ask_under(step, replica, grant, wish);
-        if asked.is_ok() && matches!(renewal, Renewal::Anew(_)) {
+        let wish = self.requested_limit(replica, step).unwrap_or_default();
+        let asked = self.sign_grant_request(step, replica, grant, wish);
+        if asked.is_ok() && matches!(renewal, Renewal::Restart(_)) {
             // Signing fails only if the log is full, and then renewal is impossible anyway.
             _ = self.sign(step, Draft::unpaid(Kind::CLOSE, grant, Purpose::Close, None));
         }
@@ -51,7 +51,7 @@ impl Wallet {
         };
         // Wait for pending recalls too, because a new grant would reserve the money that was
         // recalled to pay an order.
-        let waits = |record: &Record| asks(record) || record.is_on_way_back();
+        let waits = |record: &Record| asks(record) || record.is_pending_recall();
         if barred || self.log.is_stopped() || self.open_records().any(waits) {
             return None;
         }
@@ -61,7 +61,7 @@ impl Wallet {
         let last_half = grants.iter().rposition(|grant| grant.is_half())?;
         let (older, newest) = (&grants[..last_half], grants[last_half]);
         let ended = self.ended_by_owner().is_some_and(|close| newest.first_sequence <= close);
-        if ended || clock > newest.expiry && self.has_asked_lately(clock) {
+        if ended || clock > newest.expiry && self.has_recent_request(clock) {
             return None;
         }
         let in_force = |grant: &Grant| clock <= grant.expiry && !left(&self.log, grant).is_zero();
@@ -69,7 +69,7 @@ impl Wallet {
         let last = self.log.last().map_or(Serial::ENROLMENT, |last| last.serial);
         let grant = || (***newest).clone();
         if !older && !in_force(newest) {
-            return Some(Renewal::Anew(grant()));
+            return Some(Renewal::Restart(grant()));
         }
         let age = clock.saturating_sub(newest.not_before);
         let least = if is_gateway { HALF_AGE_SECONDS } else { HALF_AGE_AWAY_SECONDS };
@@ -78,7 +78,7 @@ impl Wallet {
 
     /// Returns the limit that the owner last requested, while the bank has neither granted nor
     /// refused it.
-    pub(super) fn wish(&self, replica: &Replica, shelf: &dyn Shelf) -> Option<Amount> {
+    pub(super) fn requested_limit(&self, replica: &Replica, shelf: &dyn Shelf) -> Option<Amount> {
         let (record, limit) = self.own_records().find_map(|record| match record.purpose {
             Purpose::GrantRequest { limit } if !limit.is_zero() => Some((record, limit)),
             _ => None,
@@ -95,7 +95,7 @@ impl Wallet {
     }
 
     /// Signs a request for the next grant. A zero `limit` lets the bank choose.
-    pub(super) fn ask_under(
+    pub(super) fn sign_grant_request(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
@@ -132,7 +132,7 @@ impl Wallet {
 
     /// Returns whether a grant request was signed in the last 12 hours. A clock that is days ahead
     /// sees every new grant as expired, and requesting one on every contact would exhaust the log.
-    fn has_asked_lately(&self, clock: u32) -> bool {
+    fn has_recent_request(&self, clock: u32) -> bool {
         let own = self.own_records();
         let mut asked = own.filter(|it| matches!(it.purpose, Purpose::GrantRequest { .. }));
         let ago = asked.next().and_then(|it| clock.checked_sub(it.signed.header.time));

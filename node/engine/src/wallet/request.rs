@@ -16,7 +16,7 @@ use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::request::{HINT_BYTES_MAX, HINTS_MAX, PaymentRequest, REQUEST_VERSION};
 
 /// The sentinel in `OpenRequest::answered` for a withdrawn request. No entry has this id.
-const TAKEN_BACK: Hash = Hash([0; 32]);
+const WITHDRAWN: Hash = Hash([0; 32]);
 
 impl Wallet {
     /// Returns whether any single-use request awaits payment at `now` (Unix seconds).
@@ -50,7 +50,7 @@ impl Wallet {
             return Err(RequestError::Expires);
         }
         self.drop_old_requests(step);
-        let random = step.draw();
+        let random = step.random_bytes();
         if self.requests.len() >= REQUESTS_MAX {
             return Err(RequestError::TooMany);
         }
@@ -91,11 +91,11 @@ impl Wallet {
     ) -> Option<Hash> {
         let held = self.requests.get_mut(request)?;
         if held.answered.is_some() {
-            return held.answered.filter(|answered| *answered != TAKEN_BACK);
+            return held.answered.filter(|answered| *answered != WITHDRAWN);
         }
-        held.answered = Some(TAKEN_BACK);
+        held.answered = Some(WITHDRAWN);
         step.put_state(held.state_key(), held);
-        self.judge_waiting(step, replica, None);
+        self.revalidate_waiting(step, replica, None);
         // Refuse incomplete multi-part payments too, since the bank may have settled some parts.
         let begun = self.sales.keys().filter(|it| it.request == *request && self.lacks_part(it));
         for sale in begun.copied().collect::<Vec<_>>() {
@@ -106,7 +106,7 @@ impl Wallet {
 
     /// Returns whether `id` and `other` are the same entry or parts of the same payment. `sale` is
     /// the multi-part payment of `id`.
-    pub(super) fn is_one(&self, id: &Hash, sale: Option<Sale>, other: &Hash) -> bool {
+    pub(super) fn is_same_payment(&self, id: &Hash, sale: Option<Sale>, other: &Hash) -> bool {
         id == other || sale.is_some() && sale.as_ref() == self.parts.get(other)
     }
 
@@ -117,7 +117,7 @@ impl Wallet {
         let Plaintext::Payment(body) = &arrived.plaintext else { return false };
         let parts = self.sale_of(arrived).map(|sale| self.parts_of(&sale)).unwrap_or_default();
         parts.iter().any(|part| part.is_refused())
-            || self.requests.get(&body.request).is_some_and(|it| it.answered == Some(TAKEN_BACK))
+            || self.requests.get(&body.request).is_some_and(|it| it.answered == Some(WITHDRAWN))
     }
 
     /// Returns the wallet's currency, or `None` until it holds a grant.

@@ -97,7 +97,7 @@ impl Wallet {
         let source = if draft.party.is_some() { Source::Offered } else { Source::Local };
         let (key, bytes) =
             (Key::entry(self.keys.author, id), Item::Entry((*entry).clone()).encode());
-        self.errands.push(WalletEffect::Carry {
+        self.effects.push(WalletEffect::Carry {
             key,
             item: VerifiedItem::Entry(entry),
             bytes,
@@ -108,7 +108,7 @@ impl Wallet {
 
     /// Returns the grant for an entry that spends nothing. It picks the lowest usable serial,
     /// because the first entry under a higher one closes the lower ones.
-    pub(super) fn grant_for_nothing(
+    pub(super) fn zero_spend_grant(
         &self,
         step: &Step<'_>,
         replica: &Replica,

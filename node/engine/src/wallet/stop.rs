@@ -15,7 +15,7 @@ use hundi_ledger::replica::{Replica, Shelf};
 
 impl Wallet {
     /// Returns whether an entry bears this device's key but is missing from its log.
-    pub(crate) fn is_foreign(&self, author: &AuthorId, claim: &Claim) -> bool {
+    pub(crate) fn is_signed_elsewhere(&self, author: &AuthorId, claim: &Claim) -> bool {
         *author == self.keys.author
             && claim.kind.class() == Class::Money
             && self.own.get(&claim.sequence()) != Some(&claim.id)
@@ -45,7 +45,7 @@ impl Wallet {
         if known.proof().is_some() {
             return true;
         }
-        let foreign = |claim: &Claim| self.is_foreign(author, claim);
+        let foreign = |claim: &Claim| self.is_signed_elsewhere(author, claim);
         if known.entries().any(foreign) || known.cached().any(foreign) {
             return true;
         }
@@ -64,7 +64,7 @@ impl Wallet {
 
     /// Stops signing if a header bears this device's key but is missing from its log.
     pub(super) fn check_header(&mut self, step: &mut Step<'_>, signed: &Verified<SignedHeader>) {
-        if self.is_foreign(&signed.header.author, &claim(&self.network, signed)) {
+        if self.is_signed_elsewhere(&signed.header.author, &claim(&self.network, signed)) {
             self.stop(step);
         }
     }

@@ -19,12 +19,17 @@ const OUTCOME_WITHIN_S: u32 = 7 * 24 * 3600;
 impl Wallet {
     /// Handles new records about a bank or author: updates payment outcomes and revalidates pending
     /// payments.
-    pub(crate) fn hear(&mut self, step: &mut Step<'_>, replica: &Replica, subject: Subject) {
+    pub(crate) fn handle_new_records(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        subject: Subject,
+    ) {
         if subject == Subject::Author(self.keys.author) {
             self.check_own_key(step, replica);
         }
         self.update(step, replica, subject);
-        self.judge_waiting(step, replica, Some(subject));
+        self.revalidate_waiting(step, replica, Some(subject));
     }
 
     /// Updates the outcome and expiry of the history records that concern `subject`.
@@ -35,7 +40,7 @@ impl Wallet {
         };
         // Expired records are rechecked too, because a bulletin may overtake an outcome. Settled
         // ones are rechecked only if the checkpoint lists a returned payment.
-        let returns = names_a_return(replica, step, subject);
+        let returns = lists_returned_payment(replica, step, subject);
         let settled = returns.then(|| self.records.values()).into_iter().flatten();
         let settled = settled.filter(|record| record.state == PaymentState::Settled);
         // Decided records are revisited when their claim period ends, to delete their entries.
@@ -60,7 +65,7 @@ impl Wallet {
             self.record_changed(step, replica, record);
         }
         if let Subject::Author(author) = subject {
-            self.look_for_lost(replica, step, &author);
+            self.detect_lost(replica, step, &author);
         }
     }
 
@@ -82,7 +87,7 @@ impl Wallet {
     ) {
         let lapsed = has_lapsed(replica, &record);
         record.ended = lapsed;
-        let changed = record.settle_state(lapsed);
+        let changed = record.update_state(lapsed);
         record.store(step);
         let (id, state) = (record.id, record.state);
         let (author, open, kept) = (record.author(), record.is_open(), record.is_kept());
@@ -109,7 +114,7 @@ impl Wallet {
                 step.delete_item(key);
             }
             if let (Some(receipt), Some(signer)) = (receipt, signer) {
-                self.errands.push(WalletEffect::Forget { signer, receipt });
+                self.effects.push(WalletEffect::Forget { signer, receipt });
                 step.delete_item(Key::receipt(signer, receipt));
             }
         }
@@ -119,7 +124,7 @@ impl Wallet {
     pub(super) fn refund_changed(&mut self, step: &mut Step<'_>, original: &Hash) {
         let Some(mut held) = self.records.get(original).cloned() else { return };
         let newest = self.refunds_of(original).max_by_key(|it| (it.first_at, it.sequence()));
-        let (refund, returned) = (newest.map(|it| it.id), self.returned_besides(original, None));
+        let (refund, returned) = (newest.map(|it| it.id), self.refunded_excluding(original, None));
         if (held.refund, held.returned) == (refund, returned) {
             return;
         }
@@ -136,7 +141,7 @@ fn has_lapsed(replica: &Replica, record: &Record) -> bool {
     bank_time > record.claim_until.saturating_add(OUTCOME_WITHIN_S)
 }
 
-fn names_a_return(replica: &Replica, shelf: &dyn Shelf, subject: Subject) -> bool {
+fn lists_returned_payment(replica: &Replica, shelf: &dyn Shelf, subject: Subject) -> bool {
     let Subject::Author(author) = subject else { return false };
     let held = checkpoint(replica, shelf, &author);
     held.is_some_and(|held| held.names.iter().any(|name| name.outcome == Outcome::Returned))

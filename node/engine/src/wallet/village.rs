@@ -14,7 +14,12 @@ use hundi_ledger::seal;
 impl Wallet {
     /// Returns the messages that submit an outgoing payment to a hub: the addressed offer, then
     /// this device's encrypted name card. Empty once the payee has answered.
-    pub(crate) fn post(&self, replica: &Replica, shelf: &dyn Shelf, id: &Hash) -> Vec<Message> {
+    pub(crate) fn submission_messages(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        id: &Hash,
+    ) -> Vec<Message> {
         let Some((payee, offer)) = self.payee_of(id).zip(self.draft_offer(replica, shelf, id))
         else {
             return Vec::new();
@@ -23,7 +28,7 @@ impl Wallet {
     }
 
     /// Returns the acknowledgement of an incoming payment, or `None` while it awaits a verdict.
-    pub(crate) fn answered(&self, id: &Hash) -> Option<PaymentAck> {
+    pub(crate) fn acknowledgement(&self, id: &Hash) -> Option<PaymentAck> {
         let record = self.records.get(id).filter(|it| !it.outgoing && !it.is_waiting())?;
         let receipt = record.receipt.as_ref().map(|(receipt, _)| *receipt);
         let (sequence, is_refusal) = (record.sequence(), record.is_refused());
@@ -31,16 +36,20 @@ impl Wallet {
     }
 
     /// Returns all outstanding submissions and acknowledgements, for a newly connected hub.
-    pub(crate) fn for_a_box(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Message> {
+    pub(crate) fn pending_box_messages(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+    ) -> Vec<Message> {
         let unanswered = self.unanswered.values().rev().take(UNDECIDED_PER_PAYER_MAX).rev();
-        let posts = unanswered.flat_map(|id| self.post(replica, shelf, id));
-        let taken = self.open_records().filter_map(|record| self.answered(&record.id));
+        let posts = unanswered.flat_map(|id| self.submission_messages(replica, shelf, id));
+        let taken = self.open_records().filter_map(|record| self.acknowledgement(&record.id));
         posts.chain(taken.map(Message::Answered)).collect()
     }
 
     /// Returns the id of an offer's entry if this device can decrypt it as payee, using the grant
     /// in the offer. No signature is verified.
-    pub(crate) fn is_payee_of(&mut self, offer: &Offer) -> Option<Hash> {
+    pub(crate) fn incoming_entry_id(&mut self, offer: &Offer) -> Option<Hash> {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else { return None };
         let payer = offer.records.iter().find_map(|it| match Item::decode(&self.network, it) {
             Ok(Item::Grant(grant)) if grant.author == entry.header().author => Some(grant),

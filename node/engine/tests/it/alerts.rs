@@ -8,7 +8,7 @@ use hundi_engine::{Config, Control};
 /// More freezes than an earlier release's sync protocol can decode.
 const FROZEN: u32 = 1_100;
 
-fn add_page(world: &mut World, seed: u8) -> usize {
+fn add_web_wallet(world: &mut World, seed: u8) -> usize {
     world.add_as(seed, 0, Config { scope_bits: 64, ..Config::default() })
 }
 
@@ -21,9 +21,9 @@ fn bank_with_freezes(frozen: u32) -> (World, usize) {
 }
 
 #[test]
-fn first_session_brings_every_freeze_and_later_ones_cost_only_the_difference() {
+fn freezes_sync_fully_then_incrementally() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
-    let shop = add_page(&mut world, 1);
+    let shop = add_web_wallet(&mut world, 1);
     assert_eq!(world.mesh_status(shop).alerts_as_of, None);
     world.call_bank(shop, gateway);
     let status = world.mesh_status(shop);
@@ -42,9 +42,9 @@ fn first_session_brings_every_freeze_and_later_ones_cost_only_the_difference() {
 }
 
 #[test]
-fn wallet_of_an_earlier_release_gets_every_freeze() {
+fn earlier_release_wallet_gets_every_freeze() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
-    let shop = add_page(&mut world, 1);
+    let shop = add_web_wallet(&mut world, 1);
     world.control(shop, Control::EarlierRelease);
     world.connect(shop, gateway, Over::Bank);
     world.pass(5);
@@ -52,9 +52,10 @@ fn wallet_of_an_earlier_release_gets_every_freeze() {
 }
 
 #[test]
-fn shop_learns_freezes_from_a_neighbour_and_refuses_the_stolen_phone() {
+fn freeze_from_neighbour_blocks_stolen_phone() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
-    let (neighbour, shop, thief) = (world.add(1, 0), add_page(&mut world, 2), world.add(3, 900));
+    let (neighbour, shop, thief) =
+        (world.add(1, 0), add_web_wallet(&mut world, 2), world.add(3, 900));
     world.publish(gateway, [world.records(3, 900), vec![world.bank.freeze(author(3))]].concat());
     world.call_bank(neighbour, gateway);
     world.meet(neighbour, shop, 5);
@@ -64,9 +65,9 @@ fn shop_learns_freezes_from_a_neighbour_and_refuses_the_stolen_phone() {
 }
 
 #[test]
-fn freeze_is_pushed_to_a_connected_shop_and_lapses_with_its_grant() {
+fn freeze_is_pushed_and_expires_with_grant() {
     let (mut world, gateway) = bank_with_freezes(0);
-    let shop = add_page(&mut world, 1);
+    let shop = add_web_wallet(&mut world, 1);
     let link = world.connect_uplink(shop, gateway);
     world.run();
     world.add_customers(gateway, 0..1, true);
@@ -76,7 +77,7 @@ fn freeze_is_pushed_to_a_connected_shop_and_lapses_with_its_grant() {
     world.cut(link);
     world.pass(9 * 86_400);
     world.publish(gateway, vec![world.bank.bulletin(2, world.now())]);
-    let newcomer = add_page(&mut world, 2);
+    let newcomer = add_web_wallet(&mut world, 2);
     for device in [shop, newcomer] {
         world.call_bank(device, gateway);
         assert_eq!(world.mesh_status(device).alerts, 0);
@@ -86,13 +87,13 @@ fn freeze_is_pushed_to_a_connected_shop_and_lapses_with_its_grant() {
 }
 
 #[test]
-fn shop_does_not_claim_a_current_list_after_an_earlier_gateway_failed_to_send_it() {
+fn incomplete_alert_sync_is_not_reported_current() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     world.control(gateway, Control::EarlierRelease);
     world.publish(gateway, vec![world.bank.bulletin(1, world.now())]);
     world.add_customers(gateway, 0..FROZEN, true);
-    let shop = add_page(&mut world, 1);
+    let shop = add_web_wallet(&mut world, 1);
     world.call_bank(shop, gateway);
     let status = world.mesh_status(shop);
     assert_eq!(status.alerts_as_of, None);

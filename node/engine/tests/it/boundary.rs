@@ -39,13 +39,13 @@ fn members(world: &World, device: usize) -> BTreeSet<u8> {
     (0..50).filter(|seed| replica.is_member(&author(*seed))).collect()
 }
 
-fn agree(world: &World, one: usize, other: usize) -> bool {
+fn digests_match(world: &World, one: usize, other: usize) -> bool {
     let [one, other] = [one, other].map(|it| world.devices[it].engine.advertised_digest());
     one == other
 }
 
 #[test]
-fn neighbours_converge_on_members_and_a_passer_by_gets_none() {
+fn village_converges_without_leaking_to_visitor() {
     for (over, village) in [(Over::Link, SITAPUR), (Over::Gossip, SITAPUR), (Over::Link, 0)] {
         for is_visitor_first in [true, false] {
             let mut world = World::new();
@@ -59,7 +59,7 @@ fn neighbours_converge_on_members_and_a_passer_by_gets_none() {
             let id = world.paid(asha, ravi, 100);
             world.decide(ravi, 1, id, Outcome::Settled);
             world.pass(300);
-            assert!(agree(&world, asha, ravi));
+            assert!(digests_match(&world, asha, ravi));
             assert_eq!(members(&world, asha), [1, 2].into());
             assert!(!world.known(visitor).contains(&author(1)));
             assert!(!world.known(ravi).contains(&author(4)));
@@ -69,7 +69,7 @@ fn neighbours_converge_on_members_and_a_passer_by_gets_none() {
 }
 
 #[test]
-fn travellers_payment_is_carried_by_the_shops_village_and_its_outcome_returns() {
+fn visitor_payment_settles_through_shop_village() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, 2, 0)].concat());
@@ -96,7 +96,7 @@ fn travellers_payment_is_carried_by_the_shops_village_and_its_outcome_returns() 
 }
 
 #[test]
-fn neighbouring_stalls_of_different_villages_catch_a_double_spend() {
+fn double_spend_is_detected_across_villages() {
     let mut world = World::new();
     let cheat = phone(&mut world, 1, 1_000, 3);
     let copy = world.add_copy(cheat);
@@ -108,7 +108,7 @@ fn neighbouring_stalls_of_different_villages_catch_a_double_spend() {
 }
 
 #[test]
-fn alert_crosses_every_boundary() {
+fn alert_crosses_village_boundaries() {
     let mut world = World::new();
     let phones = [1, 2, 3].map(|seed| phone(&mut world, seed, 1_000, seed));
     world.connect(phones[0], phones[1], Over::Gossip);
@@ -123,7 +123,7 @@ fn alert_crosses_every_boundary() {
 }
 
 #[test]
-fn earlier_release_exchanges_everything_and_hears_of_no_village() {
+fn earlier_release_syncs_fully_with_village_node() {
     for is_earlier_first in [true, false] {
         let mut world = World::new();
         let (earlier, current) =
@@ -138,7 +138,7 @@ fn earlier_release_exchanges_everything_and_hears_of_no_village() {
 }
 
 #[test]
-fn moving_takes_effect_on_open_links() {
+fn village_change_applies_to_open_links() {
     for mover in 0..2 {
         let mut world = World::new();
         let phones = [phone(&mut world, 1, 1_000, RAMPUR), phone(&mut world, 2, 1_000, SITAPUR)];
@@ -147,7 +147,7 @@ fn moving_takes_effect_on_open_links() {
         assert_eq!(members(&world, phones[0]), [1].into());
         join(&mut world, phones[mover], [SITAPUR, RAMPUR][mover]);
         world.pass(60);
-        assert!(agree(&world, phones[0], phones[1]));
+        assert!(digests_match(&world, phones[0], phones[1]));
         join(&mut world, phones[mover], 3);
         world.pass(60);
         world.publish(phones[0], records(&world, 5, 1_000));
@@ -157,7 +157,7 @@ fn moving_takes_effect_on_open_links() {
 }
 
 #[test]
-fn first_contact_with_another_village_does_not_grow_with_it() {
+fn visitor_sync_cost_is_independent_of_village_size() {
     let bytes = [10, 300].map(|villagers| {
         let mut world = World::new();
         let (local, visitor) =
@@ -170,7 +170,7 @@ fn first_contact_with_another_village_does_not_grow_with_it() {
 }
 
 #[test]
-fn repeated_or_truncated_village_id_does_not_open_the_boundary() {
+fn repeated_or_truncated_village_id_leaks_nothing() {
     for id in [&[SITAPUR; 8][..], &[RAMPUR; 7], &[]] {
         let mut world = World::new();
         let [local, neighbour] = [1, 2].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));
@@ -184,14 +184,14 @@ fn repeated_or_truncated_village_id_does_not_open_the_boundary() {
         }
         assert_eq!(world.devices[local].engine.peers().len(), usize::from(id.len() == 8));
         world.meet(local, neighbour, 60);
-        assert!(agree(&world, local, neighbour));
+        assert!(digests_match(&world, local, neighbour));
         assert_eq!(members(&world, visitor), [3].into());
     }
 }
 
 #[test]
 #[ignore = "long: 129 payers"]
-fn shop_offers_another_village_128_payers_and_counts_the_excess() {
+fn cross_village_sync_is_capped_at_128_payers() {
     let mut world = World::new();
     let shop = phone(&mut world, 1, 0, RAMPUR);
     let (visitor, neighbour) = (phone(&mut world, 2, 0, SITAPUR), phone(&mut world, 3, 0, RAMPUR));

@@ -16,13 +16,13 @@ const CHEAT: u8 = 1;
 
 /// Signs the next entry of a log: a grant request that spends nothing and has an undecryptable
 /// body.
-pub(crate) fn free(world: &World, log: &mut Log, mark: u8) -> (Hash, Vec<u8>) {
+pub(crate) fn zero_spend_entry(world: &World, log: &mut Log, mark: u8) -> (Hash, Vec<u8>) {
     world.write(CHEAT, log, (Kind::GRANT_REQUEST, 1, 0), |_| vec![mark; 80])
 }
 
 /// Returns how many of `payments` a courier delivers to the bank in one visit, after the payer's
 /// key has signed `forks` conflicting entries at the next sequence number.
-fn brought(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
+fn count_delivered(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
     let mut world = World::new();
     let payer = world.add(CHEAT, 10_000);
     let payee = world.add(2, 0);
@@ -38,7 +38,8 @@ fn brought(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
     if !courier_knows_first {
         world.meet(payee, courier, 60);
     }
-    let forks: Vec<_> = (0..forks).map(|mark| free(&world, &mut log.clone(), mark).1).collect();
+    let forks: Vec<_> =
+        (0..forks).map(|mark| zero_spend_entry(&world, &mut log.clone(), mark).1).collect();
     world.publish(courier, forks);
     world.meet(payee, courier, 60);
     let gateway = world.add_gateway();
@@ -50,18 +51,18 @@ fn brought(payments: usize, forks: u8, courier_knows_first: bool) -> usize {
 /// Payments before the conflict are paid in full, so they take priority however many conflicting
 /// entries fill the courier's cache.
 #[test]
-fn a_courier_brings_what_was_paid_before_a_contradiction() {
+fn courier_delivers_payments_preceding_equivocation() {
     for (payments, forks, first) in
         [(6, 0, true), (6, 2, false), (6, 2, true), (9, 100, false), (9, 100, true)]
     {
-        let brought = brought(payments, forks, first);
+        let brought = count_delivered(payments, forks, first);
         assert_eq!(brought, payments, "before {forks} forks, known first: {first}");
     }
 }
 
 /// 150 customers pay at one stall, and then a courier visits once.
 #[test]
-fn every_payment_and_receipt_of_a_busy_stall_reaches_the_gateway() {
+fn courier_delivers_all_payments_of_busy_stall() {
     let mut world = World::new();
     let stall = world.add(2, 0);
     for seed in 10..160 {
@@ -79,7 +80,7 @@ fn every_payment_and_receipt_of_a_busy_stall_reaches_the_gateway() {
 /// A relay stays connected to a gateway and neither authenticates. Receipts beyond the rate limit
 /// follow as it refills.
 #[test]
-fn a_steady_link_brings_every_receipt() {
+fn rate_limited_link_eventually_delivers_all_receipts() {
     use hundi_ledger::id::{BankNumber, SealingKey};
     use hundi_ledger::record::receipt::{Receipt, STATEMENT_BYTES};
     let mut world = World::new();
@@ -112,14 +113,15 @@ fn a_steady_link_brings_every_receipt() {
 
 /// An entry that is only in the cache is delivered, whichever end opens the session.
 #[test]
-fn equal_cores_hide_no_disputed_payment() {
+fn disputed_payment_syncs_despite_equal_cores() {
     for gateway_opens in [false, true] {
         let mut world = World::new();
         let clone = world.add(CHEAT, 10_000);
         let payee = world.add(2, 0);
         let id = world.pay_at_stall(clone, payee, 1_000);
         let mut log = Log::new(author(CHEAT), Class::Money);
-        let named = [0, 1, 2].map(|at| (at, free(&world, &mut log, 9).0, Outcome::Settled));
+        let named =
+            [0, 1, 2].map(|at| (at, zero_spend_entry(&world, &mut log, 9).0, Outcome::Settled));
         let checkpoint = world.bank.checkpoint(author(CHEAT), 1, Some((2, named[2].1)), &named);
         let courier = world.add(3, 0);
         let gateway = world.add_gateway();
@@ -137,7 +139,12 @@ fn equal_cores_hide_no_disputed_payment() {
 
 /// Gives `payee` `count` payments at sequence numbers that the bank has already decided without
 /// them. Returns a gateway that lacks them, and their ids.
-fn disputed(world: &mut World, payee: usize, seed: u8, count: usize) -> (usize, Vec<Hash>) {
+fn setup_disputed_payments(
+    world: &mut World,
+    payee: usize,
+    seed: u8,
+    count: usize,
+) -> (usize, Vec<Hash>) {
     let payer = world.add(seed, 10_000);
     let ids: Vec<Hash> = (0..count).map(|_| world.pay_at_stall(payer, payee, 100)).collect();
     let last = Some((100, Hash([1; 32])));
@@ -154,14 +161,14 @@ fn disputed(world: &mut World, payee: usize, seed: u8, count: usize) -> (usize, 
 
 /// Whatever its replication scope, a payee delivers all payments to itself in one short contact.
 #[test]
-fn what_a_checkpoint_disputes_its_payee_brings_at_once() {
+fn payee_delivers_disputed_payments_in_one_contact() {
     for scope_bits in [0, 2] {
         let mut world = World::new();
         let payee = world.add_as(2, 0, Config { scope_bits, ..Config::default() });
         let replica = world.devices[payee].engine.replica();
         let is_outside = |seed: &u8| replica.is_outside(&author(*seed));
         let seed = (10..).find(|seed| scope_bits == 0 || is_outside(seed)).unwrap();
-        let (gateway, ids) = disputed(&mut world, payee, seed, 5);
+        let (gateway, ids) = setup_disputed_payments(&mut world, payee, seed, 5);
         world.meet(payee, gateway, 5);
         let told = world.told(gateway);
         let brought = ids.iter().filter(|id| told.contains(id)).count();
@@ -172,16 +179,16 @@ fn what_a_checkpoint_disputes_its_payee_brings_at_once() {
 /// A gateway that sends a notification starts the next session at once, so the payee's earlier
 /// pushes arrive during that session.
 #[test]
-fn what_was_pushed_before_a_session_is_taken_in_it() {
+fn earlier_pushes_are_accepted_during_session() {
     let mut world = World::new();
     let payee = world.add(2, 0);
-    let (gateway, ids) = disputed(&mut world, payee, 10, 9);
+    let (gateway, ids) = setup_disputed_payments(&mut world, payee, 10, 9);
     let link = world.connect(gateway, payee, Over::Link);
-    let has_time = |world: &World| {
+    let is_between_sessions = |world: &World| {
         let peers = world.devices[gateway].engine.peers();
         peers.iter().any(|peer| !peer.syncing && peer.in_sync.is_some())
     };
-    while !has_time(&world) {
+    while !is_between_sessions(&world) {
         assert!(world.deliver_one());
     }
     let items = vec![world.bank.certificate()];
@@ -194,7 +201,7 @@ fn what_was_pushed_before_a_session_is_taken_in_it() {
 
 /// The courier holds a bulletin that is a week newer than the payment.
 #[test]
-fn a_payee_that_was_off_for_a_week_is_heard() {
+fn courier_delivers_week_old_payment() {
     let mut world = World::new();
     let payer = world.add(CHEAT, 10_000);
     let payee = world.add(2, 0);

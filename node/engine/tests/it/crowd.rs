@@ -9,7 +9,7 @@ use hundi_ledger::record::checkpoint::Outcome;
 const FRONT: usize = 2;
 
 /// Creates a gateway and connects `phones` phones in turn, with seeds from 1.
-fn crowded(phones: u8, crowd: usize) -> (World, usize, Vec<usize>) {
+fn gateway_with_phones(phones: u8, crowd: usize) -> (World, usize, Vec<usize>) {
     let mut world = World::new();
     let gateway =
         world.add_relay_with(Config { intake: true, links: FRONT, crowd, ..Config::default() });
@@ -30,9 +30,9 @@ fn connected(world: &World, gateway: usize) -> Vec<u8> {
 }
 
 #[test]
-fn a_payment_costs_the_same_however_many_are_connected() {
+fn payment_cost_is_independent_of_phone_count() {
     let sent = [4, 40].map(|count| {
-        let (mut world, gateway, phones) = crowded(count, 100);
+        let (mut world, gateway, phones) = gateway_with_phones(count, 100);
         assert_eq!(connected(&world, gateway).len(), usize::from(count));
         let before = world.devices[gateway].sends;
         let id = world.pay_at_stall(phones[0], phones[1], 100);
@@ -43,8 +43,8 @@ fn a_payment_costs_the_same_however_many_are_connected() {
 }
 
 #[test]
-fn whoever_stands_in_the_crowd_hears_at_once_what_concerns_it() {
-    let (mut world, gateway, phones) = crowded(8, 100);
+fn demoted_phone_still_gets_relevant_pushes() {
+    let (mut world, gateway, phones) = gateway_with_phones(8, 100);
     let id = world.pay_at_stall(phones[0], phones[1], 100);
     // Later payments by other phones demote the first payer to the crowd again.
     world.pay_at_stall(phones[4], phones[5], 100);
@@ -57,7 +57,7 @@ fn whoever_stands_in_the_crowd_hears_at_once_what_concerns_it() {
 }
 
 #[test]
-fn strangers_go_first_and_then_who_came_first() {
+fn eviction_prefers_unauthenticated_then_oldest_links() {
     let stranger = |world: &mut World, gateway, number| {
         let (link, kind) = (LinkId(1_000_000 + number), LinkKind::Bank);
         world.input(
@@ -65,7 +65,7 @@ fn strangers_go_first_and_then_who_came_first() {
             Input::LinkUp { link, handshake_hash: [1; 32], initiator: false, kind },
         );
     };
-    let (mut world, gateway, _) = crowded(6, 3);
+    let (mut world, gateway, _) = gateway_with_phones(6, 3);
     assert_eq!(connected(&world, gateway), [2, 3, 4, 5, 6]);
     (0..50).for_each(|number| stranger(&mut world, gateway, number));
     assert_eq!(
@@ -74,7 +74,7 @@ fn strangers_go_first_and_then_who_came_first() {
         "they take the places in front, and no others"
     );
 
-    let (mut world, gateway, _) = crowded(6, 10_000);
+    let (mut world, gateway, _) = gateway_with_phones(6, 10_000);
     (0..2 * CROWD_STRANGERS_MAX as u64).for_each(|number| stranger(&mut world, gateway, number));
     assert_eq!(world.devices[gateway].engine.peers().len(), 6 + FRONT + CROWD_STRANGERS_MAX);
 }

@@ -179,18 +179,18 @@ impl Device {
             let outputs = borsh::to_vec(&outputs).unwrap();
             calls.push(Call { now_ms, entropy, input: bytes, outputs, shelf });
         }
-        self.carry_out(now_ms, outputs);
+        self.execute(now_ms, outputs);
     }
 
     pub fn control(&mut self, now_ms: u64, control: Control) {
         self.filters |= matches!(control, Control::Filter { .. });
         self.is_earlier_release |= control == Control::EarlierRelease;
         let outputs = self.engine.control(now_ms, [self.calls as u8; 32], control, &self.store);
-        self.carry_out(now_ms, outputs);
+        self.execute(now_ms, outputs);
     }
 
-    fn carry_out(&mut self, now_ms: u64, outputs: Outputs) {
-        self.check(&outputs);
+    fn execute(&mut self, now_ms: u64, outputs: Outputs) {
+        self.assert_contract(&outputs);
         for output in outputs {
             match output {
                 Output::Persist { number, writes } => self.persists.push_back((number, writes)),
@@ -209,7 +209,7 @@ impl Device {
 
     /// Asserts the engine's side of the contract: at most one write batch, first and consecutively
     /// numbered, and other outputs waiting for the latest batch.
-    fn check(&mut self, outputs: &[Output]) {
+    fn assert_contract(&mut self, outputs: &[Output]) {
         assert!(outputs.len() <= OUTPUTS_MAX);
         for (at, output) in outputs.iter().enumerate() {
             match output {

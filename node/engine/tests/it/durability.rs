@@ -10,7 +10,7 @@ use hundi_ledger::sign::Verifier;
 use std::collections::BTreeMap;
 
 #[test]
-fn nothing_leaves_before_its_persist_is_acknowledged() {
+fn outputs_wait_for_durable_write() {
     let (mut world, payer, payee) = pair(Over::Link);
     let request = world.request(payee, 1_000);
     world.devices[payer].acknowledges = false;
@@ -36,7 +36,7 @@ fn nothing_leaves_before_its_persist_is_acknowledged() {
 }
 
 #[test]
-fn a_failed_persist_stops_signing_and_sending() {
+fn failed_write_stops_signing_and_sending() {
     let (mut world, payer, payee) = pair(Over::Link);
     let link = world.devices[payer].engine.peers()[0].link;
     let request = world.request(payee, 1_000);
@@ -65,7 +65,7 @@ fn a_failed_persist_stops_signing_and_sending() {
 }
 
 #[test]
-fn a_crash_between_persist_and_send_resumes_and_pays_once() {
+fn crash_between_write_and_send_pays_once() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -86,7 +86,7 @@ fn a_crash_between_persist_and_send_resumes_and_pays_once() {
 }
 
 #[test]
-fn crashes_at_every_step_of_a_payment_end_in_one_received_payment() {
+fn crash_at_any_step_pays_once() {
     for steps in 0.. {
         let (mut world, payer, payee) = pair(Over::Link);
         let request = world.request(payee, 1_000);
@@ -111,7 +111,7 @@ fn crashes_at_every_step_of_a_payment_end_in_one_received_payment() {
 }
 
 #[test]
-fn a_recorded_run_replays_to_the_same_outputs() {
+fn recorded_run_replays_identically() {
     let mut world = World::new();
     let payer = world.add_with(Some(1), Config::default(), Store::default());
     world.devices[payer].recording = Some(Vec::new());
@@ -154,7 +154,7 @@ fn a_recorded_run_replays_to_the_same_outputs() {
 }
 
 #[test]
-fn loading_restores_everything_that_is_shown() {
+fn reload_preserves_history_balance_and_items() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 500);
@@ -180,7 +180,7 @@ fn loading_restores_everything_that_is_shown() {
 }
 
 /// Creates a relay that holds the enrolment grants of 40 authors.
-fn crowded() -> (World, usize) {
+fn relay_with_authors() -> (World, usize) {
     let mut world = World::new();
     let relay = world.add_relay();
     world.publish(relay, (1..=40).map(|seed| world.grant(seed, 0, 0)).collect());
@@ -188,8 +188,8 @@ fn crowded() -> (World, usize) {
 }
 
 #[test]
-fn a_store_without_summaries_is_loaded_in_full_and_has_them_afterwards() {
-    let (mut world, relay) = crowded();
+fn full_load_rebuilds_missing_summaries() {
+    let (mut world, relay) = relay_with_authors();
     let store = &mut world.devices[relay].store;
     let with = store.state.clone();
     assert_eq!(with.len(), 40 + 1, "one for each author, and the mark");
@@ -219,8 +219,8 @@ fn a_store_without_summaries_is_loaded_in_full_and_has_them_afterwards() {
 
 /// The completion marker is deleted before the first new summary, and written again after the last.
 #[test]
-fn summaries_that_are_cut_off_are_not_taken_for_whole() {
-    let (world, relay) = crowded();
+fn summary_rebuild_writes_completion_marker_last() {
+    let (world, relay) = relay_with_authors();
     let device = &world.devices[relay];
     let mut engine = device.store.load(&world.bank, None, &Config::default());
     let outputs = engine.handle(world.now_ms, [1; 32], Input::Tick, &device.store);

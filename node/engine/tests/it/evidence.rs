@@ -22,7 +22,7 @@ pub fn chain(world: &World, seed: u8, count: u32, mark: u8) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn a_clone_that_spends_twice_is_proven_everywhere_and_stops() {
+fn double_spend_proof_spreads_and_stops_clones() {
     for over in [Over::Link, Over::Gossip] {
         let mut world = World::new();
         let first = world.add(1, 10_000);
@@ -73,7 +73,7 @@ fn a_clone_that_spends_twice_is_proven_everywhere_and_stops() {
 }
 
 #[test]
-fn a_proof_made_from_gossip_is_gossiped_itself() {
+fn proof_derived_from_gossip_is_gossiped() {
     let mut world = World::new();
     let (cheat, middle, witness) = (world.add(1, 10_000), world.add(2, 0), world.add(3, 0));
     world.connect(middle, witness, Over::Gossip);
@@ -87,7 +87,7 @@ fn a_proof_made_from_gossip_is_gossiped_itself() {
 }
 
 #[test]
-fn a_payee_that_knows_of_the_contradiction_refuses_for_good() {
+fn payee_refuses_conflicting_second_payment() {
     let mut world = World::new();
     let first = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -108,7 +108,7 @@ fn a_payee_that_knows_of_the_contradiction_refuses_for_good() {
 }
 
 #[test]
-fn a_restored_backup_that_meets_its_newer_entry_stops() {
+fn restored_backup_stops_on_seeing_newer_entry() {
     // The backup learns of the newer entry either directly or from a checkpoint.
     for by_checkpoint in [false, true] {
         let mut world = World::new();
@@ -137,7 +137,7 @@ fn a_restored_backup_that_meets_its_newer_entry_stops() {
 }
 
 #[test]
-fn an_entry_of_its_own_key_stops_a_device_even_where_no_relay_carries_it() {
+fn unrelayed_entry_with_own_key_stops_signing() {
     let mut world = World::new();
     let device = world.add(1, 10_000);
     let beyond = chain(&world, 1, 60, 7).remove(59);
@@ -154,7 +154,7 @@ fn an_entry_of_its_own_key_stops_a_device_even_where_no_relay_carries_it() {
 }
 
 #[test]
-fn a_store_that_holds_more_of_its_key_than_its_log_never_signs() {
+fn stored_entry_missing_from_log_stops_signing() {
     let mut world = World::new();
     let device = world.add(1, 10_000);
     let mut store = world.devices[device].store.clone();
@@ -166,7 +166,7 @@ fn a_store_that_holds_more_of_its_key_than_its_log_never_signs() {
 }
 
 #[test]
-fn a_flood_by_an_uncertified_author_is_not_relayed() {
+fn uncertified_flood_is_not_relayed() {
     let mut world = World::new();
     let relays = [world.add_relay(), world.add_relay()];
     world.connect(relays[0], relays[1], Over::Link);
@@ -190,7 +190,7 @@ fn a_flood_by_an_uncertified_author_is_not_relayed() {
 }
 
 #[test]
-fn a_certified_flooder_stops_at_its_window() {
+fn certified_flood_is_capped_per_author() {
     let mut world = World::new();
     let relays = [world.add_relay(), world.add_relay()];
     world.connect(relays[0], relays[1], Over::Link);
@@ -221,7 +221,7 @@ fn a_certified_flooder_stops_at_its_window() {
 }
 
 #[test]
-fn a_contradiction_outside_the_window_is_proven_all_the_same() {
+fn equivocation_beyond_relay_window_yields_proof() {
     let mut world = World::new();
     let relays = [world.add_relay(), world.add_relay()];
     world.connect(relays[0], relays[1], Over::Link);
@@ -237,7 +237,7 @@ fn a_contradiction_outside_the_window_is_proven_all_the_same() {
 }
 
 #[test]
-fn a_gateway_hears_of_entries_that_no_relay_carries() {
+fn gateway_reports_unrelayed_entries_to_bank() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     world.publish(gateway, world.records(9, 100_000));
@@ -258,7 +258,7 @@ fn a_gateway_hears_of_entries_that_no_relay_carries() {
 /// A sync session verifies only a few entries of a proven double spender and may skip the rest, so
 /// each payee must push its own payment.
 #[test]
-fn every_payee_of_an_equivocator_brings_its_payment_to_the_gateway() {
+fn all_double_spent_payments_reach_gateway() {
     let mut world = World::new();
     let cheat = world.add(1, 10_000);
     let mut paid = Vec::new();
@@ -291,7 +291,7 @@ fn every_payee_of_an_equivocator_brings_its_payment_to_the_gateway() {
 }
 
 #[test]
-fn a_body_swapped_for_another_burns_nobodys_verdict() {
+fn tampered_copy_does_not_block_genuine_payment() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -311,7 +311,7 @@ fn a_body_swapped_for_another_burns_nobodys_verdict() {
 }
 
 #[test]
-fn two_records_of_a_bank_with_one_version_are_kept_as_evidence() {
+fn conflicting_bank_checkpoints_are_stored_as_evidence() {
     let mut world = World::new();
     let device = world.add(1, 10_000);
     let ids = [Hash([1; 32]), Hash([2; 32])];

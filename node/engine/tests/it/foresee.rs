@@ -30,7 +30,7 @@ fn publish(items: &[Vec<u8>], foreseen: &[&[u8]]) -> (Vec<Published>, Vec<Event>
 }
 
 #[test]
-fn forged_doubled_and_contradicting_entries_are_told_apart_in_a_batch() {
+fn batch_verification_matches_single_verification() {
     let world = World::new();
     let mut items = chain(&world, 1, 4, 0);
     let mut forged = items[3].clone();

@@ -1,7 +1,7 @@
 //! Tests of how payees and couriers handle a payer whose cloned key signs conflicting logs.
 
 use crate::bank::author;
-use crate::carried::free;
+use crate::carried::zero_spend_entry;
 use crate::world::World;
 use hundi_ledger::id::Hash;
 use hundi_ledger::log::Log;
@@ -13,7 +13,7 @@ const CHEAT: u8 = 1;
 
 /// Gives a device the cloned payer's grants, and a checkpoint that lists the `named` entries as
 /// settled.
-fn show_named(
+fn publish_checkpoint(
     world: &mut World,
     payee: usize,
     frontier: Option<(u32, Hash)>,
@@ -33,7 +33,7 @@ fn verdict(world: &mut World, payer: usize, payee: usize) -> Option<PayeeVerdict
 
 /// The preceding header in the offer contradicts an entry that the payee holds.
 #[test]
-fn the_previous_header_is_evidence() {
+fn offered_previous_header_proves_double_spend() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let second = world.add_copy(first);
@@ -53,7 +53,7 @@ fn the_previous_header_is_evidence() {
 /// The payee received entry 2 with the header of entry 1. That header links to a different entry 0
 /// from the one that the clone now offers.
 #[test]
-fn the_previous_header_stays_evidence() {
+fn stored_previous_header_proves_double_spend() {
     for settled in [false, true] {
         let mut world = World::new();
         let first = world.add(CHEAT, 10_000);
@@ -74,21 +74,21 @@ fn the_previous_header_stays_evidence() {
 
 /// The bank has decided a different entry 0 from the one that the payee's stored header 1 links to.
 #[test]
-fn nothing_is_taken_behind_a_header_that_the_bank_contradicts() {
+fn payment_after_contradicted_header_is_not_accepted() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [friend, payee] = [2, 3].map(|seed| world.add(seed, 0));
     for to in [friend, friend, payee] {
         world.pay_at_stall(first, to, 1_000);
     }
-    let (other, _) = free(&world, &mut Log::new(author(CHEAT), Class::Money), 9);
+    let (other, _) = zero_spend_entry(&world, &mut Log::new(author(CHEAT), Class::Money), 9);
     world.decide(payee, CHEAT, other, Outcome::Settled);
     assert_ne!(verdict(&mut world, first, payee), Some(PayeeVerdict::Accepted));
 }
 
 /// The newest checkpoint lists another entry with the same sequence number as settled.
 #[test]
-fn a_named_number_is_not_paid_with_twice() {
+fn settled_sequence_number_cannot_be_reused() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [shop, payee] = [2, 3].map(|seed| world.add(seed, 0));
@@ -96,22 +96,23 @@ fn a_named_number_is_not_paid_with_twice() {
     let second = world.add_copy(first);
     let one = world.pay_at_stall(first, shop, 1_000);
     // Entry 0 is withheld from the bank.
-    show_named(&mut world, payee, None, &[(1, one)]);
+    publish_checkpoint(&mut world, payee, None, &[(1, one)]);
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
 /// A clone pays with entry 0, and the bank then decides `decided` conflicting entries that spend
 /// nothing. Returns whether a courier holding that checkpoint still delivers the payment.
-fn disputed(decided: u32) -> bool {
+fn disputed_payment_arrives(decided: u32) -> bool {
     let mut world = World::new();
     let clone = world.add(CHEAT, 10_000);
     let payee = world.add(2, 0);
     let id = world.pay_at_stall(clone, payee, 1_000);
     let mut log = Log::new(author(CHEAT), Class::Money);
-    let all: Vec<_> = (0..decided).map(|at| (at, free(&world, &mut log, 9).0)).collect();
+    let all: Vec<_> =
+        (0..decided).map(|at| (at, zero_spend_entry(&world, &mut log, 9).0)).collect();
     let courier = world.add(3, 0);
     let newest = all.len().saturating_sub(64);
-    show_named(&mut world, courier, all.last().copied(), &all[newest..]);
+    publish_checkpoint(&mut world, courier, all.last().copied(), &all[newest..]);
     world.meet(payee, courier, 600);
     let gateway = world.add_gateway();
     world.meet(courier, gateway, 600);
@@ -119,21 +120,21 @@ fn disputed(decided: u32) -> bool {
 }
 
 #[test]
-fn a_checkpoint_is_no_broom() {
-    assert_eq!([64, 65].map(disputed), [true; 2]);
+fn checkpoint_does_not_discard_disputed_payment() {
+    assert_eq!([64, 65].map(disputed_payment_arrives), [true; 2]);
 }
 
 /// Like [`settled_sequence_number_cannot_be_reused`], one entry later: the checkpoint lists another
 /// entry in place of the payment's predecessor.
 #[test]
-fn nor_does_a_payment_follow_another_than_the_named() {
+fn predecessor_conflicting_with_checkpoint_is_not_accepted() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));
     world.pay_at_stall(first, shop, 1_000);
     let second = world.add_copy(first);
     let one = world.pay_at_stall(first, shop, 1_000);
-    show_named(&mut world, payee, None, &[(1, one)]);
+    publish_checkpoint(&mut world, payee, None, &[(1, one)]);
     world.pay_at_stall(second, friend, 1_000);
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
@@ -141,14 +142,14 @@ fn nor_does_a_payment_follow_another_than_the_named() {
 /// The payment's predecessor directly follows the checkpoint's last decided entry (its frontier),
 /// but links to a different hash.
 #[test]
-fn the_previous_header_has_to_follow_the_frontier() {
+fn previous_header_must_link_to_checkpoint_frontier() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));
     let zero = world.pay_at_stall(first, shop, 1_000);
     let second = world.add_copy(first);
     let one = world.pay_at_stall(first, shop, 1_000);
-    show_named(&mut world, payee, Some((1, one)), &[(0, zero), (1, one)]);
+    publish_checkpoint(&mut world, payee, Some((1, one)), &[(0, zero), (1, one)]);
     for _ in 0..2 {
         world.pay_at_stall(second, friend, 1_000);
     }

@@ -13,7 +13,7 @@ const OTHERS: usize = 20;
 const SETTLE_SEED: u8 = 201;
 
 /// Creates a gateway that knows the customer with seed 1 and `OTHERS` more, one of them frozen.
-fn bank(full_sync: FullSync) -> (World, usize) {
+fn gateway_with_customers(full_sync: FullSync) -> (World, usize) {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, full_sync);
     world.add_customers(gateway, 0..1, true);
@@ -23,7 +23,7 @@ fn bank(full_sync: FullSync) -> (World, usize) {
 }
 
 #[test]
-fn only_exempt_peers_get_other_customers() {
+fn only_exempt_peers_get_other_customers_records() {
     use FullSync::{Anybody, Customers, Listed};
     for (full_sync, is_customer, is_earlier, gets_all) in [
         (Customers, false, false, false),
@@ -35,7 +35,7 @@ fn only_exempt_peers_get_other_customers() {
         (Anybody, false, false, true),
     ] {
         let case = format!("{full_sync:?}, customer {is_customer}, earlier {is_earlier}");
-        let (mut world, gateway) = bank(full_sync);
+        let (mut world, gateway) = gateway_with_customers(full_sync);
         let peer = if is_customer { world.add(1, 0) } else { world.add_relay() };
         if is_earlier {
             world.control(peer, Control::EarlierRelease);
@@ -54,8 +54,8 @@ fn only_exempt_peers_get_other_customers() {
 }
 
 #[test]
-fn wide_scope_earns_a_stranger_nothing() {
-    let (mut world, gateway) = bank(FullSync::Customers);
+fn wide_sync_scope_does_not_bypass_filter() {
+    let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
     let stranger = world.add_as(9, 0, Config { scope_bits: 1, ..Config::default() });
     world.connect(gateway, stranger, Over::Link);
     world.pass(60);
@@ -64,7 +64,7 @@ fn wide_scope_earns_a_stranger_nothing() {
 
 #[test]
 fn listed_archive_node_gets_everything() {
-    let (mut world, gateway) = bank(FullSync::Listed);
+    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let archive = world.add_relay();
     let link = world.connect(archive, gateway, Over::Gossip);
     world.control(gateway, Control::Role { link, role: LinkRole::Listed });
@@ -75,9 +75,9 @@ fn listed_archive_node_gets_everything() {
 }
 
 #[test]
-fn gateway_gets_everything_only_after_proving_a_settle_key() {
+fn gateway_full_sync_requires_settlement_key_proof() {
     for is_genuine in [true, false] {
-        let (mut world, gateway) = bank(FullSync::Listed);
+        let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
         let second = world.add_filtering_gateway(1, FullSync::Listed);
         world.connect(second, gateway, Over::Gossip);
         world.pass(5);
@@ -97,8 +97,8 @@ fn gateway_gets_everything_only_after_proving_a_settle_key() {
 }
 
 #[test]
-fn payment_reaches_its_payee_at_another_bank_and_no_other_customer() {
-    let (mut world, gateway) = bank(FullSync::Listed);
+fn interbank_payment_reaches_only_its_payee() {
+    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let other = world.add_filtering_gateway(2, FullSync::Listed);
     world.publish(other, [world.records(ELSEWHERE, 0), world.records(2, 0)].concat());
     let link = world.connect(gateway, other, Over::Gossip);
@@ -122,8 +122,8 @@ fn payment_reaches_its_payee_at_another_bank_and_no_other_customer() {
 }
 
 #[test]
-fn payment_between_banks_waits_for_the_other_gateway_and_for_its_payee() {
-    let (mut world, gateway) = bank(FullSync::Listed);
+fn interbank_payment_is_queued_until_recipient_connects() {
+    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let other = world.add_filtering_gateway(2, FullSync::Listed);
     world.publish(other, world.records(ELSEWHERE, 0));
     let (payer, payee) = (world.add(1, 1_000), world.add(ELSEWHERE, 0));
@@ -146,8 +146,8 @@ fn payment_between_banks_waits_for_the_other_gateway_and_for_its_payee() {
 }
 
 #[test]
-fn box_gets_idle_villagers_limits_once_the_bank_names_it() {
-    let (mut world, gateway) = bank(FullSync::Listed);
+fn hub_gets_user_grants_once_registered() {
+    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());
     world.publish(village_box, world.records(1, 0));
@@ -165,8 +165,8 @@ fn box_gets_idle_villagers_limits_once_the_bank_names_it() {
 }
 
 #[test]
-fn box_of_an_earlier_release_gets_everything_again_once_the_bank_names_it() {
-    let (mut world, gateway) = bank(FullSync::Customers);
+fn earlier_release_hub_syncs_fully_once_registered() {
+    let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());
     world.control(village_box, Control::EarlierRelease);
@@ -183,8 +183,8 @@ fn box_of_an_earlier_release_gets_everything_again_once_the_bank_names_it() {
 }
 
 #[test]
-fn new_device_gets_its_first_grant_through_an_enrolled_neighbour() {
-    let (mut world, gateway) = bank(FullSync::Listed);
+fn new_device_gets_first_grant_through_neighbour() {
+    let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let (neighbour, newcomer) =
         (world.add(1, 1_000), world.add_with(Some(5), Config::default(), Default::default()));
     world.connect(newcomer, neighbour, Over::Link);

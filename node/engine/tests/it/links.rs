@@ -17,7 +17,7 @@ fn link_up(link: LinkId) -> Input {
 }
 
 #[test]
-fn peers_prove_their_keys_and_relays_prove_nothing() {
+fn wallets_authenticate_but_relays_stay_anonymous() {
     let mut world = World::new();
     let a = world.add(1, 0);
     let b = world.add(2, 0);
@@ -35,7 +35,7 @@ fn peers_prove_their_keys_and_relays_prove_nothing() {
 }
 
 #[test]
-fn cut_at_any_frame_a_session_starts_over_and_ends_in_sync() {
+fn sync_converges_after_cut_at_any_frame() {
     for frames in 0..60 {
         let mut world = World::new();
         let a = world.add(1, 10_000);
@@ -57,7 +57,7 @@ fn cut_at_any_frame_a_session_starts_over_and_ends_in_sync() {
 }
 
 #[test]
-fn what_fell_out_of_a_session_comes_with_a_later_one() {
+fn lost_gossip_is_repaired_by_later_sync() {
     let mut world = World::new();
     let a = world.add(1, 10_000);
     let b = world.add(2, 10_000);
@@ -74,7 +74,7 @@ fn what_fell_out_of_a_session_comes_with_a_later_one() {
 }
 
 #[test]
-fn a_peer_that_misbehaves_is_cut_off_and_forgiven_with_time() {
+fn protocol_violations_decay_and_close_link_at_limit() {
     let mut world = World::new();
     let device = world.add(1, 0);
     let link = LinkId(1_000);
@@ -98,7 +98,7 @@ fn a_peer_that_misbehaves_is_cut_off_and_forgiven_with_time() {
 }
 
 #[test]
-fn links_are_bounded() {
+fn link_count_is_capped() {
     let mut world = World::new();
     let device = world.add(1, 0);
     for n in 0..LINKS_MAX as u64 + 5 {
@@ -108,7 +108,7 @@ fn links_are_bounded() {
 }
 
 /// Opens unauthenticated links that each send only an already known item.
-fn strangers(world: &mut World, device: usize, numbers: core::ops::Range<u64>) {
+fn connect_strangers(world: &mut World, device: usize, numbers: core::ops::Range<u64>) {
     for number in numbers {
         let link = LinkId(number);
         world.input(device, link_up(link));
@@ -120,17 +120,17 @@ fn strangers(world: &mut World, device: usize, numbers: core::ops::Range<u64>) {
 /// Unauthenticated peers fill every link slot and keep connecting. A payee still gets a slot,
 /// authenticates and keeps it.
 #[test]
-fn strangers_do_not_keep_a_payee_from_the_gateway() {
+fn connection_flood_does_not_lock_out_payee() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
     let gateway = world.add_gateway();
-    strangers(&mut world, gateway, 1_000_000..1_000_000 + LINKS_MAX as u64);
+    connect_strangers(&mut world, gateway, 1_000_000..1_000_000 + LINKS_MAX as u64);
     let link = world.connect(payee, gateway, Over::Link);
     // More unauthenticated peers connect before the payee's key proof arrives.
-    strangers(&mut world, gateway, 2_000_000..2_000_100);
+    connect_strangers(&mut world, gateway, 2_000_000..2_000_100);
     world.run();
-    strangers(&mut world, gateway, 3_000_000..3_000_000 + 2 * LINKS_MAX as u64);
+    connect_strangers(&mut world, gateway, 3_000_000..3_000_000 + 2 * LINKS_MAX as u64);
     let id = world.pay_at_stall(payer, payee, 100);
     world.pass(60);
     assert!(world.told(gateway).contains(&id));
@@ -140,7 +140,7 @@ fn strangers_do_not_keep_a_payee_from_the_gateway() {
 }
 
 #[test]
-fn a_stranger_gets_others_entries_under_a_budget_only() {
+fn unauthenticated_peer_gets_entries_rate_limited() {
     let mut world = World::new();
     let device = world.add(1, 0);
     let prover = world.add(2, 0);
@@ -174,7 +174,7 @@ fn a_stranger_gets_others_entries_under_a_budget_only() {
 
 /// Sends `openings` session openings with a mismatching fingerprint, and returns how many are
 /// answered.
-fn answered(world: &mut World, device: usize, link: LinkId, openings: u64) -> u64 {
+fn count_answered_openings(world: &mut World, device: usize, link: LinkId, openings: u64) -> u64 {
     let open = [&[1][..], &[9; 8]].concat();
     let answered = (0..openings).filter(|_| {
         world.input(device, Input::Message { link, bytes: open.clone() });
@@ -186,7 +186,7 @@ fn answered(world: &mut World, device: usize, link: LinkId, openings: u64) -> u6
 
 /// Each comparison scans part of the replica at the peer's request, so it must be rate-limited.
 #[test]
-fn a_peer_has_a_share_of_comparisons_and_no_more() {
+fn sync_comparisons_are_rate_limited_per_peer() {
     let mut world = World::new();
     let device = world.add(1, 0);
     world.publish(device, (50..250).map(|seed| world.grant(seed, 0, 0)).collect());
@@ -200,11 +200,11 @@ fn a_peer_has_a_share_of_comparisons_and_no_more() {
     let link = LinkId(1_000);
     world.input(device, link_up(link));
     let strangers = share(STRANGER_SCANS_PER_MINUTE);
-    let first = answered(&mut world, device, link, 2_000);
+    let first = count_answered_openings(&mut world, device, link, 2_000);
     assert!(about(strangers, first), "{first} of about {strangers}");
-    assert!(answered(&mut world, device, link, 100) <= 2, "nothing is left");
+    assert!(count_answered_openings(&mut world, device, link, 100) <= 2, "nothing is left");
     world.now_ms += 30_000;
-    let later = answered(&mut world, device, link, 2_000);
+    let later = count_answered_openings(&mut world, device, link, 2_000);
     assert!(about(strangers / 2, later), "{later} half a minute later");
     assert_eq!(world.devices[device].engine.peers().len(), 1, "it is nobody's fault");
 
@@ -221,13 +221,13 @@ fn a_peer_has_a_share_of_comparisons_and_no_more() {
     world.now_ms += 120_000;
     let core = world.devices[device].engine.replica().core_len() as u64;
     let certified = CERTIFIED_SCANS_PER_MINUTE * SCAN_AUTHORS_MIN / (core + 28 + banks + 8);
-    let count = answered(&mut world, device, link, certified + 1_000);
+    let count = count_answered_openings(&mut world, device, link, certified + 1_000);
     assert!(about(certified, count), "{count} of about {certified}");
 }
 
 /// Creates an unconnected payer and payee with one signed payment. Also returns the payment's id
 /// and offer.
-fn at_a_stall() -> (World, [usize; 2], hundi_ledger::id::Hash, Vec<u8>) {
+fn unsent_payment() -> (World, [usize; 2], hundi_ledger::id::Hash, Vec<u8>) {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -239,8 +239,8 @@ fn at_a_stall() -> (World, [usize; 2], hundi_ledger::id::Hash, Vec<u8>) {
 }
 
 #[test]
-fn a_payment_link_carries_the_offer_and_its_answer_and_nothing_else() {
-    let (mut world, [payer, payee], id, offer) = at_a_stall();
+fn payment_link_carries_only_offer_and_receipt() {
+    let (mut world, [payer, payee], id, offer) = unsent_payment();
     let link = world.connect(payer, payee, Over::Payment);
     assert_eq!(world.frames_in_flight(), 0, "nobody says anything by itself");
     world.input(payee, Input::Message { link, bytes: offer.clone() });
@@ -265,8 +265,8 @@ fn a_payment_link_carries_the_offer_and_its_answer_and_nothing_else() {
 }
 
 #[test]
-fn what_does_not_belong_on_a_payment_link_counts_as_misbehaviour() {
-    let (mut world, [payer, payee], ..) = at_a_stall();
+fn unexpected_messages_close_payment_link() {
+    let (mut world, [payer, payee], ..) = unsent_payment();
     let link = world.connect(payer, payee, Over::Payment);
     let certificate = [vec![hundi_ledger::sync::TAG_ITEM], world.bank.certificate()].concat();
     let prove = [vec![18], vec![0; 200]].concat();
@@ -281,7 +281,7 @@ fn what_does_not_belong_on_a_payment_link_counts_as_misbehaviour() {
 
 /// Drivers use `awaits_payment` to decide how long a payee advertises itself to its payer.
 #[test]
-fn a_request_waits_for_its_payment_until_it_is_accepted_or_expires() {
+fn request_awaits_payment_until_paid_or_expired() {
     let (mut world, payer, payee) = pair(Over::Link);
     let request = world.request(payee, 1_000);
     let awaits = |world: &World, of: usize, now| {
@@ -298,7 +298,7 @@ fn a_request_waits_for_its_payment_until_it_is_accepted_or_expires() {
 /// Receipts are not in the replicated core, so drivers use `awaits_answer` to decide whether to
 /// connect to peers with an equal digest.
 #[test]
-fn a_payer_awaits_an_answer_until_it_has_come_and_gets_it_of_one_in_sync() {
+fn lost_receipt_is_fetched_despite_equal_digests() {
     let (mut world, payer, payee) = pair(Over::Link);
     let awaits = |world: &World, of: usize| world.devices[of].engine.awaits_answer().is_some();
     assert!(!awaits(&world, payer));

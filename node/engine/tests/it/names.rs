@@ -19,7 +19,7 @@ fn stores_name(world: &World, device: usize) -> bool {
 }
 
 #[test]
-fn payee_keeps_the_payers_name_and_neighbours_never_get_it() {
+fn payer_name_reaches_only_payee() {
     let mut world = World::new();
     let (payer, payee, neighbour) = (world.add(1, 1_000), world.add(2, 0), world.add(3, 0));
     let relay = world.add_relay();
@@ -38,7 +38,7 @@ fn payee_keeps_the_payers_name_and_neighbours_never_get_it() {
 }
 
 #[test]
-fn payer_learns_the_payees_name_only_if_its_payment_is_accepted() {
+fn payee_name_is_sent_only_on_acceptance() {
     for is_frozen in [false, true] {
         let mut world = World::new();
         let (payer, payee) = (world.add(1, 1_000), world.add(2, 0));
@@ -58,7 +58,7 @@ fn payer_learns_the_payees_name_only_if_its_payment_is_accepted() {
 }
 
 #[test]
-fn box_passes_the_payers_name_without_reading_it() {
+fn hub_forwards_payer_name_encrypted() {
     let mut world = World::new();
     let village_box = world.add_as(200, 0, Config { is_box: true, ..Config::default() });
     let [payer, payee] = [1, 2].map(|seed| {
@@ -76,7 +76,7 @@ fn box_passes_the_payers_name_without_reading_it() {
 }
 
 #[test]
-fn named_grant_of_an_earlier_release_is_forgotten_on_erasure() {
+fn erasure_deletes_legacy_named_grant() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);
@@ -92,7 +92,7 @@ fn named_grant_of_an_earlier_release_is_forgotten_on_erasure() {
 }
 
 #[test]
-fn erasure_keeps_an_alert_live() {
+fn erasure_keeps_freeze_in_effect() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);

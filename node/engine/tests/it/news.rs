@@ -11,14 +11,14 @@ use hundi_ledger::replica::Key;
 
 /// Fixture with a payer, an offline payee, and a relay that plays the gateway to which the payee
 /// later connects.
-struct Away {
+struct OfflinePayee {
     world: World,
     payer: usize,
     payee: usize,
     gateway: usize,
 }
 
-impl Away {
+impl OfflinePayee {
     fn new() -> Self {
         let mut world = World::new();
         let (payer, payee) = (world.add(1, 10_000), world.add(2, 0));
@@ -33,12 +33,12 @@ impl Away {
 
     /// Builds the bank's notification for these payments: grants, a checkpoint with `outcome`, and
     /// the entries.
-    fn news(&self, ids: &[Hash], outcome: Outcome, serials: &[u16]) -> Vec<Vec<u8>> {
-        self.news_of(self.payer, 1, ids, outcome, serials)
+    fn notification(&self, ids: &[Hash], outcome: Outcome, serials: &[u16]) -> Vec<Vec<u8>> {
+        self.notification_for(self.payer, 1, ids, outcome, serials)
     }
 
     /// Like `notification`, for any payer.
-    fn news_of(
+    fn notification_for(
         &self,
         payer: usize,
         key: u8,
@@ -59,21 +59,21 @@ impl Away {
     }
 
     /// Connects the payee to the gateway, which sends it `items`.
-    fn tell(&mut self, items: Vec<Vec<u8>>) {
+    fn notify(&mut self, items: Vec<Vec<u8>>) {
         let link = self.world.connect(self.payee, self.gateway, Over::Gossip);
         self.world.run();
         self.world.command(self.gateway, Command::Tell(ask::Tell { link, items }));
         self.world.run();
     }
 
-    fn told(&self, link: LinkId) -> u64 {
+    fn confirmed_batches(&self, link: LinkId) -> u64 {
         let peers = self.world.devices[self.gateway].engine.peers();
         peers.iter().find(|peer| peer.link == link).unwrap().told
     }
 }
 
 #[test]
-fn a_payee_that_was_away_shows_what_was_decided_signs_nothing_and_answers() {
+fn offline_payee_records_outcomes_without_signing() {
     for (outcome, word) in [
         (Outcome::Settled, "settled"),
         (Outcome::Contested, "contested"),
@@ -82,9 +82,9 @@ fn a_payee_that_was_away_shows_what_was_decided_signs_nothing_and_answers() {
     ] {
         // Also cover the case where the spending grant has expired and is not sent.
         for serials in [&[0, 1][..], &[0]] {
-            let mut away = Away::new();
+            let mut away = OfflinePayee::new();
             let ids = away.pay(6);
-            let items = away.news(&ids, outcome, serials);
+            let items = away.notification(&ids, outcome, serials);
             let link = away.world.connect(away.payee, away.gateway, Over::Gossip);
             away.world.run();
             let tell = Command::Tell(ask::Tell { link, items });
@@ -95,9 +95,9 @@ fn a_payee_that_was_away_shows_what_was_decided_signs_nothing_and_answers() {
                 let view = away.world.view(away.payee, id);
                 assert_eq!((view.outcome, view.verdict), (Some(outcome), None));
             }
-            assert_eq!(away.told(link), 0, "it has not said that it has them");
+            assert_eq!(away.confirmed_batches(link), 0, "it has not said that it has them");
             away.world.pass(3);
-            assert_eq!(away.told(link), 1);
+            assert_eq!(away.confirmed_batches(link), 1);
             // The payee signs no verdict after a restart either.
             away.world.crash(away.payee);
             away.world.connect(away.payee, away.gateway, Over::Gossip);
@@ -111,12 +111,12 @@ fn a_payee_that_was_away_shows_what_was_decided_signs_nothing_and_answers() {
 }
 
 #[test]
-fn what_comes_while_a_session_runs_is_taken_all_the_same() {
-    let mut away = Away::new();
+fn notification_arriving_during_sync_is_accepted() {
+    let mut away = OfflinePayee::new();
     let ids = away.pay(8);
     let link = away.world.connect(away.payee, away.gateway, Over::Gossip);
     away.world.run();
-    let items = away.news(&ids, Outcome::Settled, &[0, 1]);
+    let items = away.notification(&ids, Outcome::Settled, &[0, 1]);
     away.world.command(away.gateway, Command::Tell(ask::Tell { link, items }));
     // The payee starts a sync session before the notification arrives.
     away.world.now_ms += 120_000;
@@ -128,8 +128,8 @@ fn what_comes_while_a_session_runs_is_taken_all_the_same() {
 }
 
 #[test]
-fn nobody_is_told_anything_before_or_during_a_session() {
-    let mut away = Away::new();
+fn notification_requires_idle_synced_link() {
+    let mut away = OfflinePayee::new();
     let link = away.world.connect(away.payee, away.gateway, Over::Gossip);
     let tell = || Command::Tell(ask::Tell { link, items: Vec::new() });
     assert_eq!(away.world.command(away.gateway, tell()), Answer::Tell(None));
@@ -140,12 +140,12 @@ fn nobody_is_told_anything_before_or_during_a_session() {
 }
 
 #[test]
-fn a_request_that_was_paid_meanwhile_takes_no_second_payment() {
-    let mut away = Away::new();
+fn notified_payment_marks_request_paid() {
+    let mut away = OfflinePayee::new();
     let request = away.world.request(away.payee, 5);
     let id = away.world.pay(away.payer, &request);
     let now = away.world.now();
-    let items = away.news(&[id], Outcome::Settled, &[0, 1]);
+    let items = away.notification(&[id], Outcome::Settled, &[0, 1]);
     let link = away.world.connect(away.payee, away.gateway, Over::Link);
     away.world.run();
     assert!(away.world.devices[away.payee].engine.awaits_payment(&request.request, now));
@@ -155,31 +155,31 @@ fn a_request_that_was_paid_meanwhile_takes_no_second_payment() {
 }
 
 #[test]
-fn a_newer_checkpoint_that_came_first_hides_nothing() {
-    let mut away = Away::new();
+fn notification_applies_despite_newer_checkpoint() {
+    let mut away = OfflinePayee::new();
     let ids = away.pay(2);
-    let items = away.news(&ids, Outcome::Settled, &[0]);
+    let items = away.notification(&ids, Outcome::Settled, &[0]);
     let bank = &away.world.bank;
     let enrolment = away.world.grant(1, 0, 0);
     let newer = bank.checkpoint(author(1), 9, Some((200, Hash([9; 32]))), &[]);
     away.world.publish(away.payee, vec![enrolment, newer]);
-    away.tell(items);
+    away.notify(items);
     for id in &ids {
         assert_eq!(away.world.word(away.payee, id), "settled");
     }
 }
 
 #[test]
-fn what_was_taken_back_is_refused_though_the_bank_has_paid_it() {
-    let mut away = Away::new();
+fn settled_payment_of_withdrawn_request_is_refused() {
+    let mut away = OfflinePayee::new();
     let request = away.world.request(away.payee, 40);
     let id = away.world.pay(away.payer, &request);
     let withdraw = Command::Withdraw(ask::Withdraw { request: request.request });
     assert_eq!(away.world.command(away.payee, withdraw.clone()), Answer::Withdraw(None));
     // The payee issues another request in the meantime.
     let _next = away.world.request(away.payee, 43);
-    let items = away.news(&[id], Outcome::Settled, &[0, 1]);
-    away.tell(items);
+    let items = away.notification(&[id], Outcome::Settled, &[0, 1]);
+    away.notify(items);
     let view = away.world.view(away.payee, &id);
     assert_eq!(view.verdict, Some(PayeeVerdict::RefusedRequest));
     // The refusal reaches the gateway, and withdrawing again changes nothing.
@@ -190,14 +190,14 @@ fn what_was_taken_back_is_refused_though_the_bank_has_paid_it() {
 
 /// Two customers pay the same request while the shop's phone is off.
 #[test]
-fn second_settled_payment_of_a_request_is_kept() {
-    let mut away = Away::new();
+fn second_settled_payment_of_request_is_kept() {
+    let mut away = OfflinePayee::new();
     let other = away.world.add(7, 10_000);
     let request = away.world.request(away.payee, 40);
     let ids = [away.payer, other].map(|payer| away.world.pay(payer, &request));
     for (id, (payer, key)) in ids.iter().zip([(away.payer, 1), (other, 7)]) {
-        let items = away.news_of(payer, key, &[*id], Outcome::Settled, &[0, 1]);
-        away.tell(items);
+        let items = away.notification_for(payer, key, &[*id], Outcome::Settled, &[0, 1]);
+        away.notify(items);
     }
     let verdicts = ids.map(|id| away.world.view(away.payee, &id).verdict);
     assert_eq!(verdicts, [None, None]);

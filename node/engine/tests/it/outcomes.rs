@@ -13,7 +13,7 @@ use hundi_ledger::record::checkpoint::{LiveGrant, Name, Outcome, marked_lacking,
 use hundi_ledger::replica::Key;
 
 #[test]
-fn bank_time_lets_what_nobody_decided_lapse() {
+fn undecided_payment_expires_by_bank_time() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.publish(payer, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
@@ -25,7 +25,7 @@ fn bank_time_lets_what_nobody_decided_lapse() {
 }
 
 #[test]
-fn an_outcome_that_comes_after_bank_time_is_taken_all_the_same() {
+fn late_outcome_overrides_expiry() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
@@ -40,7 +40,7 @@ fn an_outcome_that_comes_after_bank_time_is_taken_all_the_same() {
 }
 
 #[test]
-fn an_unnamed_payment_below_the_frontier_is_not_taken_for_settled() {
+fn unlisted_payment_is_not_assumed_settled() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
@@ -56,7 +56,7 @@ fn an_unnamed_payment_below_the_frontier_is_not_taken_for_settled() {
 
 /// A bank restored from a backup signs newer checkpoints that decide fewer entries.
 #[test]
-fn what_newer_records_admit_again_is_pushed_again_on_the_same_link() {
+fn entry_is_pushed_again_after_checkpoint_rollback() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
@@ -82,7 +82,7 @@ fn what_newer_records_admit_again_is_pushed_again_on_the_same_link() {
 }
 
 #[test]
-fn unsettled_payments_lower_what_may_be_promised() {
+fn too_many_unsettled_payments_block_paying() {
     let (mut world, payer, payee) = pair(Over::Link);
     for _ in 0..10 {
         world.paid(payer, payee, 10);
@@ -101,7 +101,7 @@ fn unsettled_payments_lower_what_may_be_promised() {
 }
 
 #[test]
-fn closing_a_grant_and_asking_for_the_next() {
+fn closed_grant_blocks_paying_until_next_grant() {
     let (mut world, payer, payee) = pair(Over::Link);
     let request = world.request(payee, 100);
     world.pay(payer, &request);
@@ -130,7 +130,7 @@ fn closing_a_grant_and_asking_for_the_next() {
 }
 
 #[test]
-fn a_payee_that_was_away_while_the_bank_settled_hears_of_it_at_the_next_contact() {
+fn offline_payee_learns_of_settlement_from_payer() {
     let (mut world, payer, payee) = pair(Over::Link);
     let request = world.request(payee, 1_000);
     world.cut_all();
@@ -155,7 +155,7 @@ fn a_payee_that_was_away_while_the_bank_settled_hears_of_it_at_the_next_contact(
 }
 
 #[test]
-fn a_signed_refusal_is_kept_and_pushed_until_the_bank_has_returned_what_it_settled() {
+fn refusal_is_kept_until_bank_returns_payment() {
     let (mut world, first, payee) = pair(Over::Link);
     let second = world.add(3, 10_000);
     world.connect(second, payee, Over::Link);
@@ -189,13 +189,13 @@ fn a_signed_refusal_is_kept_and_pushed_until_the_bank_has_returned_what_it_settl
 /// A bank restored from a backup has the checkpoint that settled a payment, but not the payment.
 /// Relays do not carry decided entries, so the payee resubmits it until a checkpoint lists it.
 #[test]
-fn what_a_bank_says_that_it_lacks_its_payee_brings_to_a_gateway() {
+fn payee_resubmits_payment_that_bank_reports_missing() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
     world.decide(payee, 1, id, Outcome::Settled);
     let mut number = 1;
-    let mut is_brought = |is_lacking: bool, is_named: bool| {
+    let mut is_resubmitted = |is_lacking: bool, is_named: bool| {
         number += 1;
         let checkpoint = world.bank.checkpoint_with(author(1), number, Some((0, id)), &[], |it| {
             if is_lacking {
@@ -213,14 +213,17 @@ fn what_a_bank_says_that_it_lacks_its_payee_brings_to_a_gateway() {
         assert_eq!(world.word(payee, &id), "settled");
         world.devices[gateway].events.iter().any(|it| matches!(it, Event::Intake { .. }))
     };
-    assert!(!is_brought(false, false), "other checkpoints are silent about old entries as well");
-    assert!(is_brought(true, false));
-    assert!(!is_brought(true, true), "it has arrived");
+    assert!(
+        !is_resubmitted(false, false),
+        "other checkpoints are silent about old entries as well"
+    );
+    assert!(is_resubmitted(true, false));
+    assert!(!is_resubmitted(true, true), "it has arrived");
 }
 
 /// A bank restored from a backup signs a newer checkpoint that omits the settled payment.
 #[test]
-fn what_a_bank_has_settled_and_lost_its_payee_brings_once_more_also_after_a_start() {
+fn lost_settled_payment_is_resent_even_after_restart() {
     for starts in [false, true] {
         let (mut world, payer, payee) = pair(Over::Link);
         let id = world.paid(payer, payee, 1_000);

@@ -2,7 +2,7 @@
 //! the payee accepts all parts or none.
 
 use crate::bank::{amount, author};
-use crate::renewal::{PHONE, left, village};
+use crate::renewal::{PHONE, remaining_limits, renewal_world};
 use crate::world::{Over, World, pay_with};
 use hundi_engine::ask::{self, Ask};
 use hundi_engine::output::PayError;
@@ -22,8 +22,8 @@ fn incoming(world: &World, device: usize) -> Vec<(u64, &'static str)> {
 }
 
 /// Pays a request for 800 in two parts, 500 and 300, without delivering either.
-fn sale() -> (World, PaymentRequest, [Hash; 2]) {
-    let mut world = village();
+fn undelivered_payment() -> (World, PaymentRequest, [Hash; 2]) {
+    let mut world = renewal_world();
     let request = world.request(1, 800);
     let id = world.pay(0, &request);
     let parts = world.view(0, &id).parts.try_into().unwrap();
@@ -31,7 +31,7 @@ fn sale() -> (World, PaymentRequest, [Hash; 2]) {
 }
 
 /// Delivers exactly one part to the payee.
-fn bring(world: &mut World, part: &Hash) {
+fn deliver_part(world: &mut World, part: &Hash) {
     let payer = &world.devices[0];
     let bytes = payer.engine.offer_of(part, &payer.store).unwrap();
     let link = world.connect(2, 1, Over::Payment);
@@ -67,9 +67,9 @@ fn are_refused(world: &World, parts: &[Hash]) -> bool {
 }
 
 #[test]
-fn whole_limit_in_one_gesture() {
+fn payment_is_split_across_grants() {
     for (sum, parts) in [(500, &[500][..]), (501, &[500, 1]), (1_000, &[500, 450, 50])] {
-        let mut world = village();
+        let mut world = renewal_world();
         let request = world.request(1, sum);
         let id = world.pay(0, &request);
         world.crash(0);
@@ -77,15 +77,15 @@ fn whole_limit_in_one_gesture() {
         world.meet(0, 1, 60);
         let received: Vec<_> = parts.iter().map(|part| (*part, "received")).collect();
         assert_eq!(incoming(&world, 1), received);
-        assert_eq!(left(&world).iter().map(|it| it.1).sum::<u64>(), 1_000 - sum);
+        assert_eq!(remaining_limits(&world).iter().map(|it| it.1).sum::<u64>(), 1_000 - sum);
         assert!(!world.devices[1].engine.awaits_payment(&request.request, world.now()));
     }
 }
 
 #[test]
-fn what_a_phone_says_it_can_pay_it_can_and_no_more() {
+fn reported_maximum_payment_is_exact() {
     for (before, most) in [(0, 1_000), (3, 920), (5, 750), (7, 430)] {
-        let mut world = village();
+        let mut world = renewal_world();
         for _ in 0..before {
             let request = world.request(1, 10);
             world.pay(0, &request);
@@ -101,21 +101,21 @@ fn what_a_phone_says_it_can_pay_it_can_and_no_more() {
 }
 
 #[test]
-fn one_part_alone_waits() {
+fn first_part_waits_for_second() {
     for order in [[0, 1], [1, 0]] {
-        let (mut world, _, parts) = sale();
-        bring(&mut world, &parts[order[0]]);
+        let (mut world, _, parts) = undelivered_payment();
+        deliver_part(&mut world, &parts[order[0]]);
         world.crash(1);
         let alone = world.view(1, &parts[order[0]]);
         assert_eq!((alone.state.word(), alone.lacks_part), ("delivered", true));
-        bring(&mut world, &parts[order[1]]);
+        deliver_part(&mut world, &parts[order[1]]);
         assert_eq!(incoming(&world, 1), [(500, "received"), (300, "received")]);
     }
 }
 
 #[test]
-fn bank_decides_while_payee_is_away() {
-    let (mut world, request, parts) = sale();
+fn settled_parts_pay_request_without_verdict() {
+    let (mut world, request, parts) = undelivered_payment();
     world.pass(2 * 3_600);
     settle(&mut world, parts, &parts);
     assert_eq!(incoming(&world, 1), [(500, "settled"), (300, "settled")]);
@@ -124,15 +124,15 @@ fn bank_decides_while_payee_is_away() {
 }
 
 #[test]
-fn taken_back_between() {
-    let (mut world, request, parts) = sale();
-    bring(&mut world, &parts[0]);
+fn withdrawal_between_parts_refuses_all() {
+    let (mut world, request, parts) = undelivered_payment();
+    deliver_part(&mut world, &parts[0]);
     assert_eq!(withdraw(&mut world, &request), None);
     world.meet(0, 1, 60);
     assert!(are_refused(&world, &parts));
 
     // Parts that the bank has already settled are refused too.
-    let (mut world, request, parts) = sale();
+    let (mut world, request, parts) = undelivered_payment();
     settle(&mut world, parts, &parts[..1]);
     assert_eq!(withdraw(&mut world, &request), None);
     settle(&mut world, parts, &parts[1..]);
@@ -140,8 +140,8 @@ fn taken_back_between() {
 }
 
 #[test]
-fn one_settled_part_does_not_pay_a_sale_of_any_sum() {
-    let mut world = village();
+fn single_settled_part_leaves_request_unpaid() {
+    let mut world = renewal_world();
     let request = world.try_request(1, None, false).unwrap();
     let id =
         ask::Pay::read(world.command(0, pay_with(&request, Some(800), false))).unwrap().unwrap();
@@ -152,9 +152,9 @@ fn one_settled_part_does_not_pay_a_sale_of_any_sum() {
 }
 
 #[test]
-fn expired_with_a_part_missing() {
-    let (mut world, _, parts) = sale();
-    bring(&mut world, &parts[0]);
+fn incomplete_payment_is_refused_on_expiry() {
+    let (mut world, _, parts) = undelivered_payment();
+    deliver_part(&mut world, &parts[0]);
     world.pass(3_700);
     assert!(are_refused(&world, &parts[..1]));
     settle(&mut world, parts, &parts[1..]);
@@ -162,10 +162,10 @@ fn expired_with_a_part_missing() {
 }
 
 #[test]
-fn two_payers() {
-    let (mut world, request, parts) = sale();
+fn competing_full_payment_refuses_incomplete_parts() {
+    let (mut world, request, parts) = undelivered_payment();
     let other = world.add(3, 10_000);
-    bring(&mut world, &parts[0]);
+    deliver_part(&mut world, &parts[0]);
     let paid = world.pay(other, &request);
     world.meet(other, 1, 60);
     world.meet(0, 1, 60);
@@ -175,31 +175,31 @@ fn two_payers() {
 
 /// A clone of the payer's phone has spent the second grant, and the payee has seen that payment.
 #[test]
-fn one_part_refused() {
-    let mut world = village();
+fn double_spent_part_refuses_all_parts() {
+    let mut world = renewal_world();
     let copy = world.add_copy(0);
     let (request, other) = (world.request(1, 800), world.request(1, 700));
     let id = world.pay(0, &request);
     let parts = world.view(0, &id).parts;
-    bring(&mut world, &parts[0]);
+    deliver_part(&mut world, &parts[0]);
     world.pay(copy, &other);
     world.meet(copy, 1, 60);
-    bring(&mut world, &parts[1]);
+    deliver_part(&mut world, &parts[1]);
     assert!(are_refused(&world, &parts));
 }
 
 #[test]
-fn parts_of_another_sum_than_was_asked_are_refused_at_once() {
-    let mut world = village();
+fn parts_with_wrong_total_are_refused_immediately() {
+    let mut world = renewal_world();
     let request = world.request(1, 900);
     let id = world.pay(0, &PaymentRequest { amount: Some(amount(800)), ..request });
-    bring(&mut world, &id);
+    deliver_part(&mut world, &id);
     assert_eq!(world.view(1, &id).verdict, Some(PayeeVerdict::RefusedMismatch));
 }
 
 #[test]
-fn a_payee_of_an_earlier_version_gets_no_parts() {
-    let mut world = village();
+fn payment_to_earlier_release_is_not_split() {
+    let mut world = renewal_world();
     for request in [RequestId([7; 8]), RequestId([7; 8]).standing()] {
         let request = PaymentRequest { request, ..world.request(1, 800) };
         assert_eq!(world.try_pay(0, &request), Err(PayError::Limit { left: amount(500) }));
@@ -207,8 +207,8 @@ fn a_payee_of_an_earlier_version_gets_no_parts() {
 }
 
 #[test]
-fn a_code_on_the_wall_takes_parts() {
-    let mut world = village();
+fn reusable_request_accepts_split_payments() {
+    let mut world = renewal_world();
     let wall = world.try_request(1, None, true).unwrap();
     for sum in [600, 100] {
         world.command(0, pay_with(&wall, Some(sum), true));
@@ -220,7 +220,7 @@ fn a_code_on_the_wall_takes_parts() {
 }
 
 #[test]
-fn the_banks_bound_for_one_payment_holds_for_all_parts_together() {
+fn payment_cap_applies_to_total_of_parts() {
     let mut world = World::new();
     let (phone, _) = (world.add(PHONE, 0), world.add(2, 0));
     let mut grant = world.bank.grant(author(PHONE), crate::bank::sealing(PHONE), 1, 1_000);
@@ -233,8 +233,8 @@ fn the_banks_bound_for_one_payment_holds_for_all_parts_together() {
 }
 
 #[test]
-fn refund_of_parts() {
-    let (mut world, _, [id, _]) = sale();
+fn refund_spans_payment_parts() {
+    let (mut world, _, [id, _]) = undelivered_payment();
     world.meet(0, 1, 60);
     let refund = |world: &mut World, sum: Option<u64>, returned| {
         let (sum, returned, memo) = (sum.map(amount), amount(returned), Text::default());

@@ -13,7 +13,7 @@ use hundi_ledger::verdict::payee::DeferReason;
 use hundi_ledger::verdict::payer::SpendError;
 
 #[test]
-fn paid_received_and_settled_over_a_link_and_over_gossip() {
+fn payment_settles_over_link_and_gossip() {
     for over in [Over::Link, Over::Gossip] {
         let (mut world, payer, payee) = pair(over);
         let request = world.request(payee, 1_000);
@@ -55,7 +55,7 @@ fn paid_received_and_settled_over_a_link_and_over_gossip() {
 }
 
 #[test]
-fn many_payments_in_a_row_each_follow_the_last() {
+fn consecutive_payments_get_consecutive_sequence_numbers() {
     let (mut world, payer, payee) = pair(Over::Link);
     let mut ids = Vec::new();
     for n in 1..=5 {
@@ -70,7 +70,7 @@ fn many_payments_in_a_row_each_follow_the_last() {
 }
 
 #[test]
-fn a_payment_made_alone_reaches_its_payee_through_a_courier() {
+fn payment_reaches_payee_through_courier() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -91,7 +91,7 @@ fn a_payment_made_alone_reaches_its_payee_through_a_courier() {
 }
 
 #[test]
-fn a_receipt_comes_back_though_the_cores_are_equal() {
+fn receipt_syncs_despite_equal_cores() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -125,7 +125,7 @@ fn paying_one_request_twice_pays_once() {
 }
 
 #[test]
-fn a_request_answered_once_refuses_others_and_a_standing_one_does_not() {
+fn only_reusable_request_accepts_multiple_payments() {
     let mut world = World::new();
     let payers = [world.add(1, 10_000), world.add(3, 10_000)];
     let payee = world.add(2, 0);
@@ -156,7 +156,7 @@ fn a_request_answered_once_refuses_others_and_a_standing_one_does_not() {
 }
 
 #[test]
-fn refusals_are_signed_once_repeated_and_returned_by_the_bank() {
+fn refusal_survives_restart_and_payment_is_returned() {
     let (mut world, payer, payee) = pair(Over::Link);
     let mut request = world.request(payee, 1_000);
     request.amount = Some(amount(999));
@@ -186,7 +186,7 @@ fn refusals_are_signed_once_repeated_and_returned_by_the_bank() {
 }
 
 #[test]
-fn refund_by_a_merchant_without_a_limit_and_by_one_with() {
+fn refund_works_with_and_without_offline_limit() {
     for limit in [0, 5_000] {
         let mut world = World::new();
         let payer = world.add(1, 10_000);
@@ -223,7 +223,7 @@ fn refund_by_a_merchant_without_a_limit_and_by_one_with() {
 }
 
 #[test]
-fn a_refund_to_another_banks_customer_spends_a_grant_or_is_not_signed() {
+fn interbank_refund_requires_offline_limit() {
     let mut world = World::new();
     let payer = world.add(ELSEWHERE, 10_000);
     let payee = world.add(2, 0);
@@ -247,7 +247,7 @@ fn a_refund_to_another_banks_customer_spends_a_grant_or_is_not_signed() {
 }
 
 #[test]
-fn a_verdict_waits_for_what_is_missing_and_is_final_then() {
+fn early_payment_waits_and_frozen_payer_is_refused() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -279,7 +279,7 @@ fn a_verdict_waits_for_what_is_missing_and_is_final_then() {
 }
 
 #[test]
-fn waiting_payments_survive_a_restart() {
+fn pending_payment_survives_restart() {
     let mut world = World::new();
     let payer = world.add(3, 0);
     let payee = world.add(2, 0);
@@ -304,7 +304,7 @@ fn waiting_payments_survive_a_restart() {
 }
 
 #[test]
-fn payments_that_wait_make_room_for_others() {
+fn full_pending_queue_admits_new_payment() {
     let mut world = World::new();
     let payee = world.add(2, 0);
     let request = world.try_request(payee, None, true).unwrap();
@@ -344,7 +344,7 @@ fn payments_that_wait_make_room_for_others() {
 /// A busy stall issues more requests in a week than the table holds, so paid and expired ones are
 /// evicted.
 #[test]
-fn a_busy_stall_goes_on_asking() {
+fn full_request_table_evicts_paid_and_expired() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 10);
     assert_eq!(world.word(payee, &id), "received");
@@ -361,7 +361,7 @@ fn a_busy_stall_goes_on_asking() {
 }
 
 #[test]
-fn what_cannot_be_done_is_said() {
+fn invalid_commands_return_specific_errors() {
     let (mut world, payer, payee) = pair(Over::Link);
     let relay = world.add_relay();
     let request = world.request(payee, 1_000);

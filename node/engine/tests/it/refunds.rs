@@ -13,7 +13,7 @@ use hundi_ledger::record::receipt::PayeeVerdict;
 /// The original payer refuses a refund, before or after the bank settles it. The refund then does
 /// not count, the shop's history shows why, and the shop may sign another.
 #[test]
-fn a_refused_refund_can_be_signed_again() {
+fn refused_refund_can_be_reissued() {
     for settled_first in [false, true] {
         let mut world = World::new();
         let (payer, shop) = (world.add(1, 10_000), world.add(2, 0));
@@ -48,7 +48,7 @@ fn a_refused_refund_can_be_signed_again() {
 
 /// Both phones track the refunded total, and a retry with an outdated total does not refund twice.
 #[test]
-fn a_payment_is_returned_in_parts() {
+fn partial_refunds_accumulate_and_retries_fail() {
     for limit in [0, 5_000] {
         let mut world = World::new();
         let (payer, shop) = (world.add(1, 10_000), world.add(2, limit));

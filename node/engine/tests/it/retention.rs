@@ -47,7 +47,7 @@ fn market(village: u8) -> (World, [usize; 2]) {
 }
 
 #[test]
-fn receipt_and_guest_expire_and_do_not_return_after_a_restart() {
+fn expired_receipt_and_guest_stay_deleted_after_restart() {
     let (mut world, [carrier, neighbour]) = market(RAMPUR);
     pass_days(&mut world, 3, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
@@ -73,7 +73,7 @@ fn receipt_and_guest_expire_and_do_not_return_after_a_restart() {
 }
 
 #[test]
-fn village_stores_only_rows_that_an_earlier_release_can_discard() {
+fn village_state_rows_are_safe_to_downgrade() {
     let [without, within] = [0, RAMPUR].map(|village| {
         let (mut world, [carrier, _]) = market(village);
         let mut keys = BTreeSet::new();
@@ -88,7 +88,7 @@ fn village_stores_only_rows_that_an_earlier_release_can_discard() {
 }
 
 #[test]
-fn nothing_expires_without_a_village_or_by_the_phones_own_clock() {
+fn receipt_expiry_requires_village_and_bank_time() {
     let (mut world, [carrier, _]) = market(0);
     pass_days(&mut world, 5, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
@@ -103,7 +103,7 @@ fn nothing_expires_without_a_village_or_by_the_phones_own_clock() {
 }
 
 #[test]
-fn another_banks_clock_expires_nothing() {
+fn other_banks_time_does_not_expire_receipts() {
     let (mut world, [carrier, _]) = market(RAMPUR);
     pass_days(&mut world, 1, carrier, true);
     let (other, ahead) = (author(ELSEWHERE).bank, world.now() + 50 * DAY as u32);
@@ -117,7 +117,7 @@ fn another_banks_clock_expires_nothing() {
 }
 
 #[test]
-fn receipt_waits_for_a_courier_however_late() {
+fn receipt_is_kept_until_checkpoints_arrive() {
     let (mut world, [carrier, _]) = market(RAMPUR);
     pass_days(&mut world, 3, carrier, false);
     world.crash(carrier);
@@ -130,7 +130,7 @@ fn receipt_waits_for_a_courier_however_late() {
 }
 
 #[test]
-fn gateway_lists_a_receipt_until_its_bank_has_it_and_drops_it_after_thirty_days() {
+fn gateway_queues_receipt_for_bank_then_expires_it() {
     let (mut world, [carrier, _]) = market(RAMPUR);
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, records(&world, SHOP, 0));
@@ -160,7 +160,7 @@ fn gateway_lists_a_receipt_until_its_bank_has_it_and_drops_it_after_thirty_days(
 }
 
 #[test]
-fn gateway_stops_sending_a_visitors_grants_a_day_after_its_payment() {
+fn visitor_grant_subscription_expires_after_one_day() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, SHOP, 0)].concat());
@@ -179,7 +179,7 @@ fn gateway_stops_sending_a_visitors_grants_a_day_after_its_payment() {
 }
 
 #[test]
-fn many_grants_lapse_in_pages_that_a_restart_continues() {
+fn batched_grant_expiry_resumes_after_restart() {
     const CUSTOMERS: usize = 600;
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
@@ -200,7 +200,7 @@ fn many_grants_lapse_in_pages_that_a_restart_continues() {
 
 #[test]
 #[ignore = "long: a full village"]
-fn full_village_evicts_idle_authors_and_keeps_undecided_payments() {
+fn full_village_evicts_only_idle_authors() {
     let mut world = World::new();
     let [payer, shop, carrier] = [1, SHOP, 3].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));
     world.pay_at_stall(payer, shop, 100);

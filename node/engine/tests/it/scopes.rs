@@ -11,16 +11,16 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::replica::Key;
 use hundi_ledger::replica::range::Range;
 
-fn small() -> Config {
+fn scoped_config() -> Config {
     Config { scope_bits: 2, resident_authors: 0, ..Config::default() }
 }
 
 #[test]
-fn devices_with_little_room_pay_each_other() {
+fn scoped_devices_pay_each_other() {
     let mut paid = 0;
     for seeds in [[1, 2], [3, 4], [5, 6], [7, 8], [9, 10]] {
         let mut world = World::new();
-        let [payer, payee] = seeds.map(|seed| world.add_as(seed, 10_000, small()));
+        let [payer, payee] = seeds.map(|seed| world.add_as(seed, 10_000, scoped_config()));
         let relay = world.add_relay();
         world.connect(payer, payee, Over::Link);
         world.connect(payee, relay, Over::Link);
@@ -67,9 +67,9 @@ fn devices_with_little_room_pay_each_other() {
 /// A device verifies, caches and cross-checks entries from outside its scope, and accepts them for
 /// gossip only after verification.
 #[test]
-fn a_device_with_little_room_carries_what_lies_outside() {
+fn out_of_scope_entries_are_verified_and_cached() {
     let mut world = World::new();
-    let phone = world.add_as(2, 0, small());
+    let phone = world.add_as(2, 0, scoped_config());
     let replica = world.devices[phone].engine.replica();
     let outside = (10..).find(|seed| replica.is_outside(&author(*seed))).unwrap();
     world.publish(phone, world.records(outside, 1_000));
@@ -88,9 +88,9 @@ fn a_device_with_little_room_carries_what_lies_outside() {
 
 /// A scoped peer can be in sync without holding payments from outside its scope.
 #[test]
-fn who_keeps_a_part_is_no_carrier_of_the_rest() {
+fn peer_counts_as_carrier_only_within_scope() {
     let mut world = World::new();
-    let phone = world.add_as(2, 0, small());
+    let phone = world.add_as(2, 0, scoped_config());
     let payee = world.add(3, 0);
     for outside in [false, true] {
         let replica = world.devices[phone].engine.replica();
@@ -107,9 +107,9 @@ fn who_keeps_a_part_is_no_carrier_of_the_rest() {
 /// Out-of-scope payers and frozen authors survive a restart, including a full load in any item
 /// order.
 #[test]
-fn a_load_in_full_forgets_nobody_for_somebody_else() {
+fn reload_keeps_out_of_scope_payers_and_freezes() {
     let mut world = World::new();
-    let phone = world.add_as(2, 0, small());
+    let phone = world.add_as(2, 0, scoped_config());
     let outside = |world: &World, of: &AuthorId| {
         let replica = world.devices[phone].engine.replica();
         replica.is_outside(of)
@@ -142,7 +142,7 @@ fn a_load_in_full_forgets_nobody_for_somebody_else() {
 
 /// Starting with a different scope rebuilds the author summaries.
 #[test]
-fn a_device_may_change_its_scope_between_starts() {
+fn scope_can_change_between_restarts() {
     let mut world = World::new();
     let device = world.add(1, 1_000);
     world.publish(device, (20..90).map(|seed| world.grant(seed, 0, 0)).collect());

@@ -46,7 +46,7 @@ fn demand(world: &World, device: usize) -> Option<UplinkDemand> {
 }
 
 #[test]
-fn first_sync_does_not_grow_with_the_bank() {
+fn first_sync_cost_is_independent_of_bank_size() {
     let bytes = [10, 400].map(|customers| {
         let mut world = World::new();
         let gateway = world.add_filtering_gateway(1, FullSync::Customers);
@@ -62,7 +62,7 @@ fn first_sync_does_not_grow_with_the_bank() {
 }
 
 #[test]
-fn carrier_hands_in_strangers_payments_and_brings_the_outcomes_back() {
+fn carrier_uploads_payments_and_returns_outcomes() {
     let (mut world, [gateway, carrier, shop], payments) = market();
     assert_eq!(demand(&world, carrier), Some(UplinkDemand::Others));
     world.call_bank(carrier, gateway);
@@ -79,7 +79,7 @@ fn carrier_hands_in_strangers_payments_and_brings_the_outcomes_back() {
 }
 
 #[test]
-fn notification_of_a_known_payment_is_confirmed_before_an_idle_phone_disconnects() {
+fn notification_of_known_payment_is_confirmed_promptly() {
     let (mut world, [gateway, _, shop], payments) = market();
     let key = Key::Entry(author(PAYERS.start), payments[0]);
     let items = vec![world.devices[shop].store.items[&key].clone()];
@@ -121,7 +121,7 @@ fn settled_payment_is_still_offered_to_its_payee() {
 }
 
 #[test]
-fn settled_payment_without_a_receipt_is_uploaded_again_if_the_bank_has_lost_it() {
+fn payment_lost_by_bank_is_uploaded_again() {
     let (mut world, [_, payer, _], id) = settled_online();
     let restored = world.add_filtering_gateway(1, FullSync::Listed);
     let lacking = world.bank.checkpoint_with(author(CARRIER), 2, Some((0, id)), &[], |it| {
@@ -133,7 +133,7 @@ fn settled_payment_without_a_receipt_is_uploaded_again_if_the_bank_has_lost_it()
 }
 
 #[test]
-fn payee_resubmits_settled_payments_once_after_a_restore_and_only_to_its_bank() {
+fn payee_resubmits_once_per_bank_restore() {
     let (mut world, [gateway, _, shop], payments) = market();
     for (seed, id) in PAYERS.zip(&payments) {
         world.decide(shop, seed, *id, Outcome::Settled);
@@ -157,7 +157,7 @@ fn payee_resubmits_settled_payments_once_after_a_restore_and_only_to_its_bank() 
 }
 
 #[test]
-fn more_payers_than_one_session_can_offer_all_reach_the_bank() {
+fn large_backlog_uploads_over_several_sessions() {
     const COUNT: u32 = 600;
     let mut world = World::new();
     let (gateway, relay) = (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
@@ -173,7 +173,7 @@ fn more_payers_than_one_session_can_offer_all_reach_the_bank() {
 }
 
 #[test]
-fn large_undecided_entries_do_not_use_up_their_payers_share_every_day() {
+fn already_uploaded_entries_do_not_consume_payer_quota() {
     let mut world = World::new();
     let (gateway, carrier) = (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
     let mut log = Log::new(author(3), Class::Money);
@@ -187,7 +187,7 @@ fn large_undecided_entries_do_not_use_up_their_payers_share_every_day() {
 }
 
 #[test]
-fn budget_defers_strangers_payments_to_the_next_days() {
+fn data_budget_defers_third_party_payments() {
     const BUDGET: u32 = 6_000;
     let (mut world, [gateway, carrier, _], payments) = market();
     set_budget(&mut world, carrier, Some(BUDGET));
@@ -229,7 +229,7 @@ fn wifi_only_still_sends_own_payments() {
 }
 
 #[test]
-fn carrier_of_either_release_delivers_to_a_gateway_of_the_other() {
+fn upload_works_across_releases() {
     for is_gateway_earlier in [true, false] {
         let (mut world, [mut gateway, carrier, _], payments) = market();
         if is_gateway_earlier {
@@ -247,7 +247,7 @@ fn holds_grant(world: &World, device: usize, seed: u8, serial: u16) -> bool {
 }
 
 #[test]
-fn neighbours_are_named_only_to_the_phones_own_bank() {
+fn neighbours_are_revealed_only_to_own_bank() {
     for is_uplink in [true, false] {
         let mut world = World::new();
         let gateway = world.add_filtering_gateway(1, FullSync::Listed);
@@ -269,7 +269,7 @@ fn neighbours_are_named_only_to_the_phones_own_bank() {
 }
 
 #[test]
-fn known_authors_leave_watch_slots_for_a_later_neighbour() {
+fn subscription_slots_are_reserved_for_later_neighbours() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
@@ -284,7 +284,7 @@ fn known_authors_leave_watch_slots_for_a_later_neighbour() {
 }
 
 #[test]
-fn undecided_payments_are_offered_again_hourly_on_a_lasting_link() {
+fn undecided_payments_are_offered_again_hourly() {
     let (mut world, [gateway, carrier, _], payments) = market();
     world.connect_uplink(carrier, gateway);
     world.pass(60);
@@ -298,7 +298,7 @@ fn undecided_payments_are_offered_again_hourly_on_a_lasting_link() {
 }
 
 #[test]
-fn old_enrolment_entry_earns_outcomes_only_while_a_checkpoint_names_it() {
+fn old_enrolment_entry_reveals_checkpoint_only_if_listed() {
     for is_named in [true, false] {
         let mut world = World::new();
         let (gateway, carrier) =

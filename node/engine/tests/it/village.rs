@@ -38,21 +38,21 @@ fn add_box(world: &mut World, seed: u8, knows: RangeInclusive<u8>) -> usize {
     added
 }
 
-fn open(world: &mut World, page: usize) -> LinkId {
+fn connect_to_box(world: &mut World, page: usize) -> LinkId {
     let link = world.connect(page, BOX, Over::Post);
     world.run();
     link
 }
 
 /// Connects a wallet to the hub, syncs and disconnects. Returns the bytes transferred.
-fn look(world: &mut World, page: usize) -> usize {
+fn visit_box(world: &mut World, page: usize) -> usize {
     let before = world.bytes;
-    let link = open(world, page);
+    let link = connect_to_box(world, page);
     world.cut(link);
     world.bytes - before
 }
 
-fn words(world: &World, id: &Hash) -> [&'static str; 2] {
+fn payment_states(world: &World, id: &Hash) -> [&'static str; 2] {
     [PAYER, PAYEE].map(|it| {
         let held = &world.devices[it];
         held.engine.payment(id, &held.store).map_or("unheard", |view| view.state.word())
@@ -64,8 +64,8 @@ fn letters(world: &World) -> usize {
 }
 
 /// Has a courier deliver the bank's `answers` to the hub, and returns the parcel that it collects.
-fn carry(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
-    let link = open(world, courier);
+fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
+    let link = connect_to_box(world, courier);
     parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
     world.run();
     world.cut(link);
@@ -73,7 +73,7 @@ fn carry(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
 }
 
 /// Counts the entries, receipts and other items.
-fn kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
+fn count_kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
     items.iter().fold([0; 3], |mut counts, item| {
         counts[match Item::decode(&world.bank.id(), item).unwrap() {
             Item::Entry(_) => 0,
@@ -85,67 +85,67 @@ fn kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
 }
 
 #[test]
-fn two_pages_pay_each_other_and_a_third_one_hears_nothing_of_it() {
+fn hub_payment_is_invisible_to_third_wallet() {
     let mut world = village(3);
     for page in [PAYER, PAYEE, THIRD] {
-        open(&mut world, page);
+        connect_to_box(&mut world, page);
     }
     let before = world.devices[THIRD].store.clone();
     let id = world.paid(PAYER, PAYEE, 300);
-    assert_eq!(words(&world, &id), ["received"; 2]);
+    assert_eq!(payment_states(&world, &id), ["received"; 2]);
     world.decide(BOX, 1, id, Outcome::Settled);
     world.run();
-    assert_eq!(words(&world, &id), ["settled"; 2]);
+    assert_eq!(payment_states(&world, &id), ["settled"; 2]);
     assert_eq!(letters(&world), 0);
     world.pass(300);
     assert_eq!(world.devices[THIRD].store, before);
 }
 
 #[test]
-fn payer_and_payee_need_not_be_there_together_and_the_box_may_lose_power() {
+fn mailbox_delivers_asynchronously_across_restarts() {
     let mut world = village(2);
     let id = world.paid(PAYER, PAYEE, 300);
     let mut visit = |page| {
-        look(&mut world, page);
+        visit_box(&mut world, page);
         world.crash(BOX);
-        words(&world, &id)
+        payment_states(&world, &id)
     };
     assert_eq!(visit(PAYER), ["signed", "unheard"]);
     assert_eq!(visit(PAYEE), ["signed", "received"]);
     assert_eq!(visit(PAYER), ["received"; 2]);
     world.decide(BOX, 1, id, Outcome::Settled);
-    look(&mut world, PAYER);
-    look(&mut world, PAYEE);
-    assert_eq!(words(&world, &id), ["settled"; 2]);
+    visit_box(&mut world, PAYER);
+    visit_box(&mut world, PAYEE);
+    assert_eq!(payment_states(&world, &id), ["settled"; 2]);
 }
 
 #[test]
-fn who_was_off_until_the_bank_had_paid_hears_of_it_at_the_box() {
+fn offline_payee_gets_settled_payment_from_hub() {
     let mut world = village(2);
     let id = world.paid(PAYER, PAYEE, 300);
-    look(&mut world, PAYER);
+    visit_box(&mut world, PAYER);
     world.decide(BOX, 1, id, Outcome::Settled);
     world.crash(BOX);
     assert_eq!(world.devices[BOX].engine.letters_waiting(), 1);
-    look(&mut world, PAYEE);
-    assert_eq!(words(&world, &id)[1], "settled");
+    visit_box(&mut world, PAYEE);
+    assert_eq!(payment_states(&world, &id)[1], "settled");
     assert_eq!(world.devices[BOX].engine.letters_waiting(), 0);
 }
 
 #[test]
-fn catching_up_costs_the_same_whatever_others_have_paid() {
+fn catch_up_cost_is_independent_of_other_payments() {
     let cost = |others: usize| {
         let mut world = village(22);
-        let links: Vec<LinkId> = (3..=12).map(|page| open(&mut world, page)).collect();
+        let links: Vec<LinkId> = (3..=12).map(|page| connect_to_box(&mut world, page)).collect();
         for at in 0..others {
             // Half of the payees are connected, and half are offline.
             world.paid(3 + at % 10, 3 + (at + 1) % 10 + 10 * (at % 2), 100);
         }
         links.into_iter().for_each(|link| world.cut(link));
         let id = world.paid(PAYER, PAYEE, 300);
-        look(&mut world, PAYER);
-        let bytes = look(&mut world, PAYEE);
-        assert_eq!(words(&world, &id)[1], "received");
+        visit_box(&mut world, PAYER);
+        let bytes = visit_box(&mut world, PAYEE);
+        assert_eq!(payment_states(&world, &id)[1], "received");
         bytes
     };
     let (alone, among_many) = (cost(0), cost(100));
@@ -153,10 +153,10 @@ fn catching_up_costs_the_same_whatever_others_have_paid() {
 }
 
 #[test]
-fn sixty_four_pages_are_at_one_box() {
+fn hub_serves_64_wallets_without_broadcasting() {
     let mut world = village(64);
     for page in 1..=64 {
-        open(&mut world, page);
+        connect_to_box(&mut world, page);
     }
     for payer in 1..=64 {
         let (payee, before) = (payer % 64 + 1, world.delivered);
@@ -167,40 +167,40 @@ fn sixty_four_pages_are_at_one_box() {
 }
 
 #[test]
-fn pages_at_two_boxes_pay_each_other_in_words_that_every_release_knows() {
+fn payment_between_hubs_uses_backward_compatible_messages() {
     for over in [Over::Link, Over::Gossip] {
         let mut world = village(2);
         let other = add_box(&mut world, 201, 1..=2);
         world.connect(BOX, other, over);
         world.connect(PAYEE, other, Over::Post);
-        open(&mut world, PAYER);
+        connect_to_box(&mut world, PAYER);
         let id = world.paid(PAYER, PAYEE, 300);
-        assert_eq!(words(&world, &id), ["received"; 2]);
+        assert_eq!(payment_states(&world, &id), ["received"; 2]);
         world.decide(BOX, 1, id, Outcome::Settled);
         world.run();
-        assert_eq!(words(&world, &id), ["settled"; 2]);
+        assert_eq!(payment_states(&world, &id), ["settled"; 2]);
     }
 }
 
 #[test]
-fn a_device_of_its_own_and_the_box_itself_pay_pages_and_are_paid() {
+fn web_wallets_trade_with_hub_and_standalone_node() {
     let mut world = village(2);
     let device = world.add(9, LIMIT);
     world.publish(BOX, world.records(200, LIMIT));
     world.connect(device, BOX, Over::Gossip);
-    open(&mut world, PAYER);
-    open(&mut world, PAYEE);
+    connect_to_box(&mut world, PAYER);
+    connect_to_box(&mut world, PAYEE);
     for (payer, payee) in [(device, PAYER), (PAYER, device), (BOX, PAYER), (PAYER, BOX)] {
         let id = world.paid(payer, payee, 300);
         assert_eq!([world.word(payer, &id), world.word(payee, &id)], ["received"; 2]);
     }
     assert_eq!(world.entries_stored(PAYEE), 0, "it was offered some, and has kept none");
-    let parcel = carry(&mut world, PAYEE, Vec::new());
-    assert_eq!((parcel.payments, kinds(&world, &parcel.items)[1]), (4, 4));
+    let parcel = exchange_parcel(&mut world, PAYEE, Vec::new());
+    assert_eq!((parcel.payments, count_kinds(&world, &parcel.items)[1]), (4, 4));
 }
 
 #[test]
-fn what_names_no_payee_is_kept_within_bounds() {
+fn unaddressed_payments_are_capped() {
     let mut world = village(2);
     for seed in 10..20 {
         let device = world.add(seed, LIMIT);
@@ -213,35 +213,35 @@ fn what_names_no_payee_is_kept_within_bounds() {
     }
     assert_eq!(world.devices[BOX].engine.letters_waiting(), LETTERS_TO_WHOMEVER_MAX);
     world.cut_all();
-    look(&mut world, PAYEE);
+    visit_box(&mut world, PAYEE);
     let heard = world.history(PAYEE);
     assert!(heard.len() >= LETTERS_TO_WHOMEVER_MAX, "{}", heard.len());
     assert_eq!(world.devices[BOX].engine.letters_waiting(), 0);
 }
 
 #[test]
-fn a_freeze_reaches_a_page_that_has_never_heard_of_the_thief() {
+fn freeze_of_unknown_author_reaches_web_wallet() {
     for is_there in [true, false] {
         let mut world = village(2);
         if is_there {
-            open(&mut world, PAYEE);
+            connect_to_box(&mut world, PAYEE);
         }
         world.publish(BOX, vec![world.bank.freeze(author(1))]);
         world.run();
         if !is_there {
-            look(&mut world, PAYEE);
+            visit_box(&mut world, PAYEE);
         }
         assert!(world.devices[PAYEE].engine.replica().is_frozen(&author(1)));
     }
 }
 
 #[test]
-fn a_stranger_gets_no_letter_and_no_parcel_and_cannot_readdress_a_payment() {
+fn unauthorised_wallets_get_no_payments_or_parcels() {
     let mut world = village(3);
     let stranger =
         world.add_with(Some(77), Config { scope_bits: 64, ..Config::default() }, <_>::default());
-    open(&mut world, stranger);
-    let link = open(&mut world, THIRD);
+    connect_to_box(&mut world, stranger);
+    let link = connect_to_box(&mut world, THIRD);
     let id = world.paid(PAYER, PAYEE, 300);
     // A third wallet has seen the payment's QR code, and submits it addressed to itself.
     let payer = &world.devices[PAYER];
@@ -249,26 +249,26 @@ fn a_stranger_gets_no_letter_and_no_parcel_and_cannot_readdress_a_payment() {
     let bytes = [&[19][..], &author(3).to_bytes(), &offer[1..]].concat();
     world.input(BOX, Input::Message { link, bytes });
     assert_eq!((world.entries_stored(BOX), letters(&world)), (1, 0));
-    look(&mut world, PAYER);
+    visit_box(&mut world, PAYER);
     assert_eq!(world.entries_stored(stranger), 0);
-    assert_eq!(carry(&mut world, stranger, Vec::new()), Parcel::default());
+    assert_eq!(exchange_parcel(&mut world, stranger, Vec::new()), Parcel::default());
     world.publish(BOX, vec![world.bank.freeze(author(3))]);
-    assert_eq!(carry(&mut world, THIRD, Vec::new()), Parcel::default());
+    assert_eq!(exchange_parcel(&mut world, THIRD, Vec::new()), Parcel::default());
 }
 
 #[test]
-fn couriers_bring_a_hundred_payments_to_the_bank_and_the_answers_back() {
+fn courier_round_trip_settles_100_payments() {
     let mut world = village(21);
     let courier = 21;
-    (1..=20).for_each(|page| _ = open(&mut world, page));
+    (1..=20).for_each(|page| _ = connect_to_box(&mut world, page));
     let mut paid = Vec::new();
     for at in 0..100 {
         let (payer, payee) = (1 + at % 20, 1 + (at + 1 + at / 20) % 20);
         paid.push((payer, payee, world.paid(payer, payee, 100)));
     }
     world.cut_all();
-    let parcel = carry(&mut world, courier, Vec::new());
-    assert_eq!((parcel.payments, &kinds(&world, &parcel.items)[..2]), (100, &[100, 100][..]));
+    let parcel = exchange_parcel(&mut world, courier, Vec::new());
+    assert_eq!((parcel.payments, &count_kinds(&world, &parcel.items)[..2]), (100, &[100, 100][..]));
     assert!(parcel.items.iter().map(Vec::len).sum::<usize>() < 55_000);
     assert_eq!(world.entries_stored(courier), 0, "it merges nothing");
 
@@ -276,7 +276,7 @@ fn couriers_bring_a_hundred_payments_to_the_bank_and_the_answers_back() {
     world.crash(BOX);
     let mut forged = world.bank.checkpoint(author(1), 9, Some((0, paid[0].2)), &[]);
     *forged.last_mut().unwrap() ^= 1;
-    assert_eq!(carry(&mut world, courier, vec![forged]), parcel);
+    assert_eq!(exchange_parcel(&mut world, courier, vec![forged]), parcel);
 
     let gateway = world.add_gateway();
     (1..=22).for_each(|seed| world.publish(gateway, world.records(seed, LIMIT)));
@@ -299,9 +299,9 @@ fn couriers_bring_a_hundred_payments_to_the_bank_and_the_answers_back() {
     let answers = world.devices[gateway].engine.answers(&about, &world.devices[gateway].store);
     assert!(!answers.contains(&world.grant(22, 0, 0)), "nothing of anybody else");
 
-    let next = carry(&mut world, courier, answers);
-    assert_eq!((kinds(&world, &next.items)[..2].to_vec(), letters(&world)), (vec![0, 0], 0));
-    (1..=20).for_each(|page| _ = look(&mut world, page));
+    let next = exchange_parcel(&mut world, courier, answers);
+    assert_eq!((count_kinds(&world, &next.items)[..2].to_vec(), letters(&world)), (vec![0, 0], 0));
+    (1..=20).for_each(|page| _ = visit_box(&mut world, page));
     for (payer, payee, id) in paid {
         assert_eq!([world.word(payer, &id), world.word(payee, &id)], ["settled"; 2]);
     }
@@ -309,43 +309,44 @@ fn couriers_bring_a_hundred_payments_to_the_bank_and_the_answers_back() {
 }
 
 #[test]
-fn what_was_paid_by_code_goes_along_with_its_receipt() {
+fn parcel_includes_direct_payment_and_receipt() {
     let mut world = village(3);
     world.pay_at_stall(PAYER, PAYEE, 300);
-    look(&mut world, PAYEE);
-    let parcel = carry(&mut world, THIRD, Vec::new());
-    assert_eq!(kinds(&world, &parcel.items)[..2], [1, 1]);
+    visit_box(&mut world, PAYEE);
+    let parcel = exchange_parcel(&mut world, THIRD, Vec::new());
+    assert_eq!(count_kinds(&world, &parcel.items)[..2], [1, 1]);
 }
 
 #[test]
-fn a_refusal_goes_along_until_the_bank_has_returned_the_money() {
+fn parcel_includes_refusal_until_payment_is_returned() {
     for is_before_outcome in [true, false] {
         let mut world = village(3);
         let request = world.request(PAYEE, 300);
         let id = world.pay(PAYER, &request);
-        look(&mut world, PAYER);
+        visit_box(&mut world, PAYER);
         world.command(PAYEE, ask::Withdraw { request: request.request }.into());
         if is_before_outcome {
-            look(&mut world, PAYEE);
+            visit_box(&mut world, PAYEE);
         }
         world.decide(BOX, 1, id, Outcome::Settled);
         if !is_before_outcome {
-            look(&mut world, PAYEE);
+            visit_box(&mut world, PAYEE);
         }
         assert!(!world.devices[BOX].store.items.contains_key(&Key::entry(author(1), id)));
-        let parcel = carry(&mut world, THIRD, Vec::new());
-        assert_eq!(kinds(&world, &parcel.items)[..2], [0, 1]);
+        let parcel = exchange_parcel(&mut world, THIRD, Vec::new());
+        assert_eq!(count_kinds(&world, &parcel.items)[..2], [0, 1]);
         world.decide(BOX, 1, id, Outcome::Returned);
         assert_eq!(letters(&world), 0);
     }
 }
 
 #[test]
-fn a_parcel_asks_for_the_limit_of_who_has_paid_nothing_also_after_a_power_cut() {
+fn parcel_requests_idle_user_grants_after_restart() {
     let mut world = village(3);
-    look(&mut world, PAYER);
-    let asks =
-        |world: &mut World| carry(world, THIRD, Vec::new()).items.contains(&world.grant(1, 0, 0));
+    visit_box(&mut world, PAYER);
+    let asks = |world: &mut World| {
+        exchange_parcel(world, THIRD, Vec::new()).items.contains(&world.grant(1, 0, 0))
+    };
     assert!(!asks(&mut world));
     world.crash(BOX);
     world.now_ms += 25 * 3_600_000;
@@ -353,21 +354,21 @@ fn a_parcel_asks_for_the_limit_of_who_has_paid_nothing_also_after_a_power_cut() 
 }
 
 #[test]
-fn a_couriers_own_page_brings_the_freezes_of_the_whole_bank() {
+fn courier_wallet_brings_bank_freezes_to_hub() {
     let mut world = village(2);
     let gateway = world.add_gateway();
     world
         .publish(gateway, [world.records(50, LIMIT), vec![world.bank.freeze(author(50))]].concat());
     world.meet(PAYER, gateway, 1);
-    look(&mut world, PAYER);
-    look(&mut world, PAYEE);
+    visit_box(&mut world, PAYER);
+    visit_box(&mut world, PAYEE);
     assert!(world.devices[PAYEE].engine.replica().is_frozen(&author(50)));
 }
 
 #[test]
-fn nobody_answers_a_payment_that_there_is_not() {
+fn acknowledgement_of_unknown_payment_is_ignored() {
     let mut world = village(3);
-    let link = open(&mut world, THIRD);
+    let link = connect_to_box(&mut world, THIRD);
     let bytes = [&[20][..], &author(1).to_bytes(), &[7; 32], &[0; 6]].concat();
     world.input(BOX, Input::Message { link, bytes: bytes.clone() });
     assert_eq!(letters(&world), 0);
@@ -375,7 +376,7 @@ fn nobody_answers_a_payment_that_there_is_not() {
     let id = world.pay_at_stall(PAYER, THIRD, 300);
     world.run();
     let paid = letters(&world);
-    let link = open(&mut world, PAYEE);
+    let link = connect_to_box(&mut world, PAYEE);
     let bytes = [&bytes[..35], &id.0, &bytes[67..]].concat();
     world.input(BOX, Input::Message { link, bytes });
     assert_eq!((paid, letters(&world)), (1, 2));
@@ -383,12 +384,12 @@ fn nobody_answers_a_payment_that_there_is_not() {
 
 /// Set `KEEP` to a directory to save the current release's hub store there as a fixture.
 #[test]
-fn the_box_of_an_earlier_release_has_its_letters() {
+fn earlier_release_mailbox_still_loads() {
     let mut world = village(3);
     world.paid(PAYER, THIRD, 200);
     world.paid(PAYER, PAYEE, 300);
-    look(&mut world, PAYER);
-    look(&mut world, THIRD);
+    visit_box(&mut world, PAYER);
+    visit_box(&mut world, THIRD);
     let store = &mut world.devices[BOX].store;
     if let Some(folder) = std::env::var_os("KEEP") {
         let kept = (store.items.values().collect::<Vec<_>>(), &store.state);
@@ -402,7 +403,7 @@ fn the_box_of_an_earlier_release_has_its_letters() {
     world.devices[BOX].store = Store { items: items.into_iter().map(keyed).collect(), state };
     world.crash(BOX);
     assert_eq!(world.devices[BOX].engine.letters_waiting(), 1);
-    let parcel = carry(&mut world, PAYEE, Vec::new());
+    let parcel = exchange_parcel(&mut world, PAYEE, Vec::new());
     assert_eq!(world.history(PAYEE)[0].sum.minor(), 300);
-    assert_eq!((parcel.payments, kinds(&world, &parcel.items)[1]), (2, 2));
+    assert_eq!((parcel.payments, count_kinds(&world, &parcel.items)[1]), (2, 2));
 }

@@ -387,8 +387,8 @@ impl World {
     pub fn crash(&mut self, device: usize) {
         let wires = self.wires.iter().filter(|(_, wire)| wire.ends.contains(&device));
         let wires: Vec<u64> = wires.map(|(number, _)| *number).collect();
-        let hollow = Device::new(&self.bank, None, Config::default(), Store::default());
-        let crashed = std::mem::replace(&mut self.devices[device], hollow);
+        let placeholder = Device::new(&self.bank, None, Config::default(), Store::default());
+        let crashed = std::mem::replace(&mut self.devices[device], placeholder);
         wires.into_iter().for_each(|wire| self.drop_wire(wire));
         self.devices[device] = crashed.crash(&self.bank);
     }

@@ -16,7 +16,7 @@ fn cash(from: &str, to: &str, minor: u64) -> Value {
 }
 
 #[test]
-fn a_trip_of_five_with_ten_bills_settles_to_the_paisa() {
+fn mixed_bills_settle_to_exactly_zero() {
     let (mut all, mut board) = phones(["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
     let [a, r, m, k, d] = &ids(&all);
     for (payer, minor) in [(0, 100_001), (1, 33_333), (2, 7), (3, 250_000)] {
@@ -52,7 +52,7 @@ fn a_trip_of_five_with_ten_bills_settles_to_the_paisa() {
 }
 
 #[test]
-fn a_payment_recorded_by_both_sides_counts_once() {
+fn payment_recorded_by_both_parties_counts_once() {
     let (mut all, mut board) = phones(["Asha", "Ravi"]);
     let [a, r] = &ids(&all);
     all[0].add(1_000);
@@ -74,7 +74,7 @@ fn a_payment_recorded_by_both_sides_counts_once() {
 }
 
 #[test]
-fn cash_reduces_a_collection_and_only_a_paid_collection_counts() {
+fn balances_count_cash_and_only_paid_collections() {
     let (mut all, _) = phones(["Asha", "Ravi", "Meena"]);
     let [a, r, m] = &ids(&all);
     let asha = &mut all[0];
@@ -95,7 +95,7 @@ fn cash_reduces_a_collection_and_only_a_paid_collection_counts() {
 }
 
 #[test]
-fn changes_name_their_author_and_can_be_undone() {
+fn edits_record_author_and_are_undoable() {
     let (mut all, mut board) = phones(["Asha", "Ravi"]);
     let bill = all[0].add(1_000);
     sync(&mut all, &mut board);
@@ -112,7 +112,7 @@ fn changes_name_their_author_and_can_be_undone() {
 }
 
 #[test]
-fn a_former_member_sees_and_settles_their_own_debt_only() {
+fn former_member_sees_and_settles_only_own_debt() {
     for remover in [0, 2] {
         let (mut all, mut board) = phones(["Asha", "Ravi", "Meena"]);
         let [a, _, m] = &ids(&all);
@@ -141,7 +141,7 @@ fn a_former_member_sees_and_settles_their_own_debt_only() {
 /// The fixture holds Asha's stored group, in which she paid 900 for three, and three parcels from
 /// Ravi's older wallet: he removes Meena, changes the amount to 600 and deletes the bill.
 #[test]
-fn edits_of_an_older_wallet_are_logged_and_move_no_shares() {
+fn legacy_wallet_edits_are_logged_and_preserve_shares() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/older-wallet.bin");
     let (stored, questions): (Vec<u8>, [hundi_engine::board::Question; 3]) =
         borsh::from_slice(&std::fs::read(file).unwrap()).unwrap();
@@ -161,7 +161,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 12, rng_seed: RngSeed::Fixed(59), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn balances_sum_to_zero_and_converge_under_concurrent_edits_undo_and_leaving(
+    fn concurrent_edits_converge_to_zero_sum_balances(
         steps in prop::collection::vec((0..4_usize, 0..4_usize, 0..16_u8, 1..9_999_u64), 30..60),
     ) {
         let (mut all, bank) = phones(["Asha", "Ravi", "Meena", "Kiran"]);
@@ -183,7 +183,7 @@ proptest! {
                 10 => json!({ "act": { "undo": phone.ok(json!("history"))[whom]["id"] } }),
                 11 if whom > 1 => json!({ "edit": { "remove": ids[3] } }),
                 _ => {
-                    phone.visit(&mut boards[whom % 2]);
+                    phone.sync_with_board(&mut boards[whom % 2]);
                     json!("summary")
                 }
             };

@@ -1,6 +1,6 @@
 //! Tests of bill splitting, edit validation and the merging of concurrent edits.
 
-use super::{add, change, entropy, friends, join, visit};
+use super::{add, change, entropy, join, sync_with_board, synced_group};
 use hundi_engine::board::InMemory;
 use hundi_groups::Refusal;
 use hundi_groups::edit::{Change, Edit};
@@ -12,8 +12,8 @@ fn parts(bill: &Bill) -> Vec<u64> {
 }
 
 #[test]
-fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
-    let ([mut asha, ravi, meena], mut board) = friends(["Asha", "Ravi", "Meena"]);
+fn bill_splits_equally_by_shares_or_items() {
+    let ([mut asha, ravi, meena], mut board) = synced_group(["Asha", "Ravi", "Meena"]);
     let [first, second, third] = [&asha, &ravi, &meena].map(|it| it.view().me);
     let id = add(&mut asha, " Dinner\nat Ravi's ", 100_000);
     let bill = asha.bill(&id).unwrap();
@@ -35,23 +35,23 @@ fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
     // A new member does not change the shares of existing bills.
     edit(Change::Ask);
     let open = add(&mut asha, "Taxi", 400);
-    visit(&mut asha, &mut board);
+    sync_with_board(&mut asha, &mut board);
     let late = join(&asha.invitation().unwrap(), "Late", &mut board);
     assert_eq!(parts(&late.bill(&id).unwrap()), [0, 10_000, 10_000, 0]);
     assert_eq!(parts(&late.bill(&open).unwrap()), [134, 133, 133, 0]);
 }
 
 #[test]
-fn who_leaves_and_comes_back_is_one_person_in_a_bill() {
-    let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+fn rejoined_member_keeps_bill_share() {
+    let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
     let (id, before) = (add(&mut ravi, "Rent", 300), ravi.view().me);
     for it in [Change::Split(Split::Shares), Change::Weight(before.clone(), 2)] {
         change(&mut ravi, &id, it);
     }
     ravi.edit(Edit::Remove(before), &entropy()).unwrap();
-    [&mut ravi, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut board));
+    [&mut ravi, &mut asha].into_iter().for_each(|it| _ = sync_with_board(it, &mut board));
     asha.edit(Edit::Invite, &entropy()).unwrap();
-    visit(&mut asha, &mut board);
+    sync_with_board(&mut asha, &mut board);
     let mut back = join(&asha.invitation().unwrap(), "Ravi", &mut board);
     let (bill, me) = (back.bill(&id).unwrap(), back.view().me);
     assert_eq!((parts(&bill), &bill.to.id), (vec![100, 200], &me));
@@ -59,8 +59,8 @@ fn who_leaves_and_comes_back_is_one_person_in_a_bill() {
 }
 
 #[test]
-fn what_will_not_do_is_refused_and_changes_nothing() {
-    let ([mut asha], _) = friends(["Asha"]);
+fn invalid_edit_is_rejected_without_changes() {
+    let ([mut asha], _) = synced_group(["Asha"]);
     let id = add(&mut asha, "Tea", 100);
     let before = asha.save();
     for (change, why) in [
@@ -76,11 +76,11 @@ fn what_will_not_do_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() {
+fn partitioned_bill_edits_merge_without_loss() {
     for edits in [0, 100] {
-        let ([mut asha, mut ravi, mut meena], mut bank) = friends(["Asha", "Ravi", "Meena"]);
+        let ([mut asha, mut ravi, mut meena], mut bank) = synced_group(["Asha", "Ravi", "Meena"]);
         let id = add(&mut asha, "Dinner", 124_000);
-        [&mut asha, &mut ravi].into_iter().for_each(|it| _ = visit(it, &mut bank));
+        [&mut asha, &mut ravi].into_iter().for_each(|it| _ = sync_with_board(it, &mut bank));
         let [mut east, mut west] = [InMemory::default(), InMemory::default()];
         (0..edits).for_each(|it| _ = change(&mut asha, &id, Change::Sum(it)));
         change(&mut asha, &id, Change::Sum(130_000));
@@ -88,14 +88,14 @@ fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() 
         change(&mut ravi, &id, Change::Sum(125_000));
         change(&mut ravi, &id, Change::Note("with tip".to_owned()));
         change(&mut ravi, &id, Change::Item("Fish".to_owned(), 600));
-        visit(&mut asha, &mut east);
-        visit(&mut ravi, &mut west);
+        sync_with_board(&mut asha, &mut east);
+        sync_with_board(&mut ravi, &mut west);
         // Meena makes no edits, and carries updates between the two relays.
-        visit(&mut meena, &mut east);
-        visit(&mut meena, &mut west);
-        visit(&mut meena, &mut east);
-        visit(&mut asha, &mut east);
-        visit(&mut ravi, &mut west);
+        sync_with_board(&mut meena, &mut east);
+        sync_with_board(&mut meena, &mut west);
+        sync_with_board(&mut meena, &mut east);
+        sync_with_board(&mut asha, &mut east);
+        sync_with_board(&mut ravi, &mut west);
         let bill = asha.bill(&id).unwrap();
         assert_eq!([&ravi, &meena].map(|it| it.bill(&id).unwrap()), [bill.clone(), bill.clone()]);
         assert_eq!((&*bill.note, bill.items.len()), ("with tip", 2));
@@ -105,11 +105,11 @@ fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() 
         assert_eq!((&*dispute.what, sums), ("sum", vec!["125000", "130000"]));
 
         change(&mut ravi, &id, Change::Agree("sum".to_owned(), "125000".to_owned()));
-        [&mut ravi, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut bank));
+        [&mut ravi, &mut asha].into_iter().for_each(|it| _ = sync_with_board(it, &mut bank));
         let bill = asha.bill(&id).unwrap();
         assert_eq!((bill.heading.minor, bill.disputes.len()), (125_000, 0));
         assert_eq!(
-            visit(&mut asha, &mut bank) + visit(&mut ravi, &mut bank),
+            sync_with_board(&mut asha, &mut bank) + sync_with_board(&mut ravi, &mut bank),
             0,
             "it comes to rest"
         );
@@ -117,8 +117,8 @@ fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() 
 }
 
 #[test]
-fn a_full_group_takes_nothing_more_until_a_bill_is_removed() {
-    let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+fn full_group_rejects_edits_until_bills_removed() {
+    let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
     let id = add(&mut asha, "Notes", 100);
     // Random characters, which do not compress.
     let noise = |letters: usize| -> String {
@@ -138,7 +138,7 @@ fn a_full_group_takes_nothing_more_until_a_bill_is_removed() {
         }
     };
     assert_eq!(refused, Refusal::Full);
-    [&mut asha, &mut ravi].into_iter().for_each(|it| _ = visit(it, &mut board));
+    [&mut asha, &mut ravi].into_iter().for_each(|it| _ = sync_with_board(it, &mut board));
     assert_eq!(ravi.view().bills, asha.view().bills);
     for bill in &ravi.view().bills[..3] {
         ravi.edit(Edit::Bill(bill.id.clone(), Change::Remove), &entropy()).unwrap();

@@ -26,19 +26,19 @@ fn person(name: &str) -> Person {
 
 /// Syncs with a relay as the wallet page does, then saves and reloads the group. Returns the number
 /// of updates uploaded and downloaded.
-fn visit(group: &mut Group, board: &mut InMemory) -> usize {
+fn sync_with_board(group: &mut Group, board: &mut InMemory) -> usize {
     let (mut brings, mut parcels) = (false, 0);
     loop {
         let question = codec::encode(&group.ask(brings.then(entropy).as_ref()));
         let Ok(answer) = board.answer(&Question::decode(&question).unwrap(), 0);
-        let heard = group.hear(&answer);
-        parcels += usize::from(brings) + usize::from(heard.is_more);
-        assert!(parcels < 200 && !(brings && heard.brings), "it does not end");
-        if !heard.is_more && !heard.brings {
+        let outcome = group.hear(&answer);
+        parcels += usize::from(brings) + usize::from(outcome.is_more);
+        assert!(parcels < 200 && !(brings && outcome.brings), "it does not end");
+        if !outcome.is_more && !outcome.brings {
             *group = Group::open(&group.save()).unwrap();
             return parcels;
         }
-        brings = heard.brings;
+        brings = outcome.brings;
     }
 }
 
@@ -46,18 +46,18 @@ fn join(invitation: &Invitation, name: &str, board: &mut InMemory) -> Group {
     let link = format!("Come! https://pay.example/#{}. See you", invitation.fragment());
     let mut group =
         Group::join(Invitation::find(&link).unwrap(), person(name), &entropy()).unwrap();
-    visit(&mut group, board);
+    sync_with_board(&mut group, board);
     group
 }
 
 /// Creates a fully synced group of the named members, and their relay.
-fn friends<const N: usize>(names: [&str; N]) -> ([Group; N], InMemory) {
+fn synced_group<const N: usize>(names: [&str; N]) -> ([Group; N], InMemory) {
     let mut board = InMemory::default();
     let mut all = vec![Group::begin("Friends", person(names[0]), &entropy()).unwrap()];
-    visit(&mut all[0], &mut board);
+    sync_with_board(&mut all[0], &mut board);
     let invitation = all[0].invitation().unwrap();
     all.extend(names[1..].iter().map(|name| join(&invitation, name, &mut board)));
-    all.iter_mut().for_each(|group| _ = visit(group, &mut board));
+    all.iter_mut().for_each(|group| _ = sync_with_board(group, &mut board));
     (all.try_into().unwrap(), board)
 }
 

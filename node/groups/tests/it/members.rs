@@ -1,6 +1,6 @@
 //! Tests of group membership: joining, removal, and who can read or write the document.
 
-use super::{add, entropy, friends, join, person, visit};
+use super::{add, entropy, join, person, sync_with_board, synced_group};
 use hundi_engine::board::{Answer, Board, InMemory, PARCELS_MAX, Question};
 use hundi_groups::edit::Edit;
 use hundi_groups::{Group, Invitation, Refusal, Trouble};
@@ -15,18 +15,20 @@ fn names(group: &Group) -> Vec<String> {
 }
 
 #[test]
-fn who_is_taken_out_reads_nothing_new_writes_nothing_and_invites_nobody() {
-    let ([mut asha, mut ravi, mut meena], mut board) = friends(["Asha", "Ravi", "Meena"]);
+fn removed_member_cannot_read_write_or_invite() {
+    let ([mut asha, mut ravi, mut meena], mut board) = synced_group(["Asha", "Ravi", "Meena"]);
     let old = meena.invitation().unwrap();
     asha.edit(Edit::Remove(meena.view().me), &entropy()).unwrap();
     assert_eq!(asha.invitation(), None);
     add(&mut asha, "Surprise", 100);
-    [&mut asha, &mut ravi, &mut meena].into_iter().for_each(|it| _ = visit(it, &mut board));
+    [&mut asha, &mut ravi, &mut meena]
+        .into_iter()
+        .for_each(|it| _ = sync_with_board(it, &mut board));
     assert_eq!((titles(&meena), meena.view().trouble), (vec![], Some(Trouble::ShutOut)));
     assert_eq!(names(&ravi), ["Asha", "Ravi", ""]);
 
     add(&mut meena, "Mine", 1);
-    visit(&mut meena, &mut board);
+    sync_with_board(&mut meena, &mut board);
     let again = join(&old, "Meena again", &mut board);
     assert_eq!(
         (titles(&again), again.view().trouble),
@@ -35,24 +37,24 @@ fn who_is_taken_out_reads_nothing_new_writes_nothing_and_invites_nobody() {
     // The removed member's update is ignored even if a relay delivers it unrequested.
     let parcel = meena.ask(Some(&entropy())).parcel;
     ravi.hear(&Answer { parcel, wants: false });
-    visit(&mut ravi, &mut board);
+    sync_with_board(&mut ravi, &mut board);
     assert_eq!((titles(&ravi), names(&ravi).len()), (vec!["Surprise".to_owned()], 3));
 
     ravi.edit(Edit::Invite, &entropy()).unwrap();
-    visit(&mut ravi, &mut board);
+    sync_with_board(&mut ravi, &mut board);
     let new = join(&ravi.invitation().unwrap(), "Kiran", &mut board);
-    visit(&mut asha, &mut board);
+    sync_with_board(&mut asha, &mut board);
     assert_eq!((titles(&new), new.view().trouble), (titles(&asha), None));
     assert_eq!(names(&asha), ["Asha", "Ravi", "", "Kiran"]);
 }
 
 #[test]
-fn who_leaves_says_so_once_and_edits_no_more() {
-    let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+fn leaving_member_syncs_departure_and_cannot_edit() {
+    let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
     add(&mut ravi, "Last round", 100);
     ravi.edit(Edit::Remove(ravi.view().me), &entropy()).unwrap();
     assert_eq!(ravi.edit(Edit::Invite, &entropy()), Err(Refusal::Outside));
-    [&mut ravi, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut board));
+    [&mut ravi, &mut asha].into_iter().for_each(|it| _ = sync_with_board(it, &mut board));
     assert_eq!(
         (titles(&asha), names(&asha)),
         (titles(&ravi), vec!["Asha".to_owned(), String::new()])
@@ -62,18 +64,20 @@ fn who_leaves_says_so_once_and_edits_no_more() {
 }
 
 #[test]
-fn who_was_away_learns_of_newcomers_whose_invitation_it_never_saw() {
-    let ([mut asha, mut away, gone], mut board) = friends(["Asha", "Away", "Gone"]);
+fn offline_member_syncs_joiners_from_unseen_invitation() {
+    let ([mut asha, mut away, gone], mut board) = synced_group(["Asha", "Away", "Gone"]);
     add(&mut away, "Written on the way", 100);
     asha.edit(Edit::Remove(gone.view().me), &entropy()).unwrap();
     asha.edit(Edit::Invite, &entropy()).unwrap();
-    visit(&mut asha, &mut board);
+    sync_with_board(&mut asha, &mut board);
     let mut new = join(&asha.invitation().unwrap(), "New", &mut board);
     add(&mut new, "Welcome", 100);
     // Switch to an empty relay, which has none of the earlier updates.
     let mut board = InMemory::default();
     for _ in 0..3 {
-        [&mut new, &mut away, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut board));
+        [&mut new, &mut away, &mut asha]
+            .into_iter()
+            .for_each(|it| _ = sync_with_board(it, &mut board));
     }
     assert_eq!(titles(&asha).len(), 2);
     for other in [&away, &new] {
@@ -85,11 +89,11 @@ fn who_was_away_learns_of_newcomers_whose_invitation_it_never_saw() {
 }
 
 #[test]
-fn a_board_reads_nothing_keeps_little_and_takes_no_parcel_in_anothers_name() {
-    let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+fn relay_storage_is_encrypted_bounded_and_authenticated() {
+    let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
     let earlier = asha.ask(Some(&entropy()));
     add(&mut asha, "Dinner", 100);
-    visit(&mut asha, &mut board);
+    sync_with_board(&mut asha, &mut board);
     let Ok(_) = board.answer(&earlier, 0);
     let kept = codec::encode(&board.0);
     assert!(
@@ -97,7 +101,7 @@ fn a_board_reads_nothing_keeps_little_and_takes_no_parcel_in_anothers_name() {
             .iter()
             .all(|it| !kept.windows(it.len()).any(|at| at == it.as_bytes()))
     );
-    visit(&mut ravi, &mut board);
+    sync_with_board(&mut ravi, &mut board);
     assert_eq!(titles(&ravi), ["Dinner"], "an earlier parcel replaces no later one");
 
     let mut forged = ravi.ask(Some(&entropy()));
@@ -112,13 +116,13 @@ fn a_board_reads_nothing_keeps_little_and_takes_no_parcel_in_anothers_name() {
         let Ok(_) = board.answer(&stranger.ask(Some(&entropy())), time);
     }
     add(&mut asha, "Taxi", 100);
-    [&mut asha, &mut ravi].into_iter().for_each(|it| _ = visit(it, &mut board));
+    [&mut asha, &mut ravi].into_iter().for_each(|it| _ = sync_with_board(it, &mut board));
     assert_eq!((titles(&ravi).len(), board.0.len()), (2, PARCELS_MAX));
 }
 
 #[test]
-fn a_cut_invitation_is_refused() {
-    let ([asha], _) = friends(["Asha"]);
+fn truncated_invitation_is_rejected() {
+    let ([asha], _) = synced_group(["Asha"]);
     let whole = asha.invitation().unwrap().fragment();
     for cut in 0..whole.len() {
         assert_eq!(Invitation::find(&whole[..cut]), Err(Refusal::Invitation));
@@ -126,18 +130,18 @@ fn a_cut_invitation_is_refused() {
 }
 
 #[test]
-fn who_has_lost_the_group_comes_back_as_one_member_unless_it_was_taken_out_meanwhile() {
+fn rejoining_device_replaces_member_unless_removed() {
     for is_removed in [false, true] {
-        let ([mut asha, mut ravi, meena], mut board) = friends(["Asha", "Ravi", "Meena"]);
+        let ([mut asha, mut ravi, meena], mut board) = synced_group(["Asha", "Ravi", "Meena"]);
         if is_removed {
             asha.edit(Edit::Remove(meena.view().me), &entropy()).unwrap();
         }
         let mut again = join(&meena.invitation().unwrap(), "Meena", &mut board);
         for _ in 0..2 {
-            [&mut ravi, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut board));
+            [&mut ravi, &mut asha].into_iter().for_each(|it| _ = sync_with_board(it, &mut board));
         }
         add(&mut ravi, "Surprise", 300);
-        [&mut ravi, &mut again].into_iter().for_each(|it| _ = visit(it, &mut board));
+        [&mut ravi, &mut again].into_iter().for_each(|it| _ = sync_with_board(it, &mut board));
         let present = asha.view().members.iter().filter(|it| !it.is_gone).count();
         assert_eq!((present, titles(&again).len()), if is_removed { (2, 0) } else { (3, 1) });
     }
@@ -146,12 +150,12 @@ fn who_has_lost_the_group_comes_back_as_one_member_unless_it_was_taken_out_meanw
 /// If `KEEP` names a directory, the test also writes a new fixture there: one member's stored
 /// group, the relay's updates and an invitation.
 #[test]
-fn the_group_of_an_earlier_release_opens_and_goes_on() {
+fn earlier_release_group_loads_and_syncs() {
     if let Some(folder) = std::env::var_os("KEEP") {
-        let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+        let ([mut asha, mut ravi], mut board) = synced_group(["Asha", "Ravi"]);
         add(&mut asha, "Dinner", 124_000);
         add(&mut ravi, "Taxi", 300);
-        visit(&mut asha, &mut board);
+        sync_with_board(&mut asha, &mut board);
         let kept = codec::encode(&(ravi.save(), board.0, asha.invitation().unwrap().fragment()));
         std::fs::write(std::path::Path::new(&folder).join("group"), kept).unwrap();
     }
@@ -159,7 +163,7 @@ fn the_group_of_an_earlier_release_opens_and_goes_on() {
     let (stored, parcels, invitation): (Vec<u8>, _, String) =
         borsh::from_slice(&std::fs::read(file).unwrap()).unwrap();
     let (mut ravi, mut board) = (Group::open(&stored).unwrap(), InMemory(parcels));
-    visit(&mut ravi, &mut board);
+    sync_with_board(&mut ravi, &mut board);
     let meena = join(&Invitation::find(&invitation).unwrap(), "Meena", &mut board);
     let mut sums: Vec<u64> = meena.view().bills.iter().map(|it| it.minor).collect();
     sums.sort_unstable();

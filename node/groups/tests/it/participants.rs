@@ -1,7 +1,7 @@
 //! Tests of guests, late joiners, bill dates and refunds.
 
 use super::phone::{Phone, list, phones, sync};
-use super::{add, friends, join};
+use super::{add, join, synced_group};
 use serde_json::{Value, json};
 
 fn add_guest(phone: &mut Phone, name: &str) -> Value {
@@ -23,7 +23,7 @@ fn guest_shares_bills_and_settles_in_cash() {
 }
 
 #[test]
-fn member_takes_over_a_guest_only_without_shares_of_their_own() {
+fn guest_merge_requires_member_without_shares() {
     let (mut all, mut board) = phones(["Asha", "Ravi"]);
     let (guest, ravi) = (add_guest(&mut all[0], "R."), all[1].id.clone());
     let merge = json!({ "participate": { "merge_guest": { "guest": guest, "member": ravi } } });
@@ -40,11 +40,11 @@ fn member_takes_over_a_guest_only_without_shares_of_their_own() {
 #[test]
 fn late_joiner_is_offered_earlier_bills_once() {
     for (takes_part, balances) in [(true, [600, -600]), (false, [0, 0])] {
-        let ([mut asha], mut board) = friends(["Asha"]);
+        let ([mut asha], mut board) = synced_group(["Asha"]);
         for minor in [1_000, 200] {
             add(&mut asha, "Hotel", minor);
         }
-        super::visit(&mut asha, &mut board);
+        super::sync_with_board(&mut asha, &mut board);
         let mut ravi = Phone::open(&join(&asha.invitation().unwrap(), "Ravi", &mut board).save());
         let member = ravi.id.clone();
         assert_eq!(ravi.summary()["bills"][1]["late_joiners"], json!([member]));
@@ -56,7 +56,7 @@ fn late_joiner_is_offered_earlier_bills_once() {
 }
 
 #[test]
-fn refund_is_owed_to_those_who_share_it() {
+fn refund_is_split_among_beneficiaries() {
     let (mut all, mut board) = phones(["Asha", "Ravi", "Meena"]);
     let ids = all.each_ref().map(|it| it.id.clone());
     all[0].add(900);
@@ -93,7 +93,7 @@ fn bill_date_is_changed_and_undone() {
 }
 
 #[test]
-fn guest_name_is_cleaned_and_stays_text() {
+fn guest_name_is_normalised_but_not_escaped() {
     let ([mut asha], _) = phones(["Asha"]);
     for (typed, kept) in [(" दादी \n जी\u{202e}", "दादी जी"), ("<b>=1+1</b>", "<b>=1+1</b>")]
     {
@@ -131,7 +131,7 @@ fn invalid_changes_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn member_who_is_listed_twice_gets_one_part_of_a_refund() {
+fn duplicate_refund_beneficiary_counts_once() {
     let (mut all, _) = phones(["Asha", "Ravi"]);
     let [me, ravi] = all.each_ref().map(|it| it.id.clone());
     let refund =

@@ -1,6 +1,6 @@
 //! A member's phone, driven through the page's JSON protocol.
 
-use super::{entropy, friends};
+use super::{entropy, synced_group};
 use data_encoding::HEXLOWER;
 use hundi_engine::board::{Board, InMemory, Question};
 use hundi_groups::page::Page;
@@ -17,14 +17,14 @@ pub(crate) fn list(value: &Value) -> Vec<Value> {
 }
 
 pub(crate) fn phones<const N: usize>(names: [&str; N]) -> ([Phone; N], InMemory) {
-    let (groups, board) = friends(names);
+    let (groups, board) = synced_group(names);
     (groups.map(|it| Phone::open(&it.save())), board)
 }
 
 /// Syncs all phones through the relay until each has every edit.
 pub(crate) fn sync(phones: &mut [Phone], board: &mut InMemory) {
     for _ in 0..2 {
-        phones.iter_mut().for_each(|it| it.visit(board));
+        phones.iter_mut().for_each(|it| it.sync_with_board(board));
     }
 }
 
@@ -77,7 +77,7 @@ impl Phone {
         list(&self.summary()["accounts"]).iter().map(|it| it["balance"].as_i64().unwrap()).collect()
     }
 
-    pub(crate) fn visit(&mut self, board: &mut InMemory) {
+    pub(crate) fn sync_with_board(&mut self, board: &mut InMemory) {
         for ask in ["ask", "ask_former"] {
             let mut last = json!({ "brings": false, "cursor": {} });
             let is_done = (0..50).any(|_| {

@@ -3,7 +3,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use hundi_ledger::found::DeterministicMap;
+use hundi_ledger::hash_map::DeterministicMap;
 use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::grant::Grant;

@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::unfold;
-use hundi_node::api::described::{DescribeResponse, File as FileResponse, Schemas};
+use hundi_node::api::openapi::{DescribeResponse, File as FileResponse, Schemas};
 use std::fs::Permissions;
 use std::io;
 use std::os::unix::fs::PermissionsExt;

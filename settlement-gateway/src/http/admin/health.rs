@@ -15,7 +15,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use hundi_node::api::described::{DescribeResponse, File, Schemas};
+use hundi_node::api::openapi::{DescribeResponse, File, Schemas};
 use std::sync::Arc;
 use utoipa::openapi::{RefOr, Schema};
 

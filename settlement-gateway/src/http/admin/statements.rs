@@ -8,7 +8,7 @@ use crate::service::reports::statements::{StatementFile, StatementOptions, write
 use axum::extract::{Path, State};
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
-use hundi_node::api::described::{DescribeResponse, File, Schemas};
+use hundi_node::api::openapi::{DescribeResponse, File, Schemas};
 use utoipa::openapi::{RefOr, Schema};
 
 impl IntoResponse for StatementFile {

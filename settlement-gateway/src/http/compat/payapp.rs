@@ -34,7 +34,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use data_encoding::HEXLOWER;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
-use hundi_api::counter::PaymentReviewState;
+use hundi_api::customer::PaymentReviewState;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_node::api::guard;

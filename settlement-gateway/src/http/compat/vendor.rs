@@ -17,7 +17,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
-use hundi_api::counter::{Payment, PaymentReviewState, Place};
+use hundi_api::customer::{Payment, PaymentReviewState, Place};
 use hundi_journal::account::CustomerId;
 use serde_json::{Value, json};
 use std::sync::Arc;

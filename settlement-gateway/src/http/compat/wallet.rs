@@ -25,7 +25,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use hundi_api::counter::Accounts;
+use hundi_api::customer::Accounts;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;
 use serde_json::{Value, json};

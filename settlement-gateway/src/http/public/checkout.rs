@@ -16,7 +16,7 @@ use axum::http::{HeaderMap, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
-use hundi_node::api::described::{Routes, describe_operation};
+use hundi_node::api::openapi::{Routes, describe_operation};
 use std::sync::Arc;
 
 /// Stricter than the wallet's: no workers, other origins or Trusted Types policies. WebAssembly is

@@ -23,8 +23,8 @@ use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
-use hundi_node::api::described::Routes;
 use hundi_node::api::guard;
+use hundi_node::api::openapi::Routes;
 use std::sync::Arc;
 
 /// Introduction to the OpenAPI document.

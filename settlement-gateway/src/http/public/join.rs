@@ -16,7 +16,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use data_encoding::BASE32_NOPAD;
-use hundi_api::people::{Join, Joined};
+use hundi_api::phone_wallet::{Join, Joined};
 use hundi_journal::input::Input;
 use hundi_ledger::id::{AuthorId, SealingKey, Signature};
 use hundi_ledger::join::{INVITATION_BYTES, JoiningDevice};

@@ -22,7 +22,7 @@ use crate::storage::db::compat::{
 use crate::storage::db::logins;
 use blake3::Hash;
 use ed25519_dalek::{Signature, VerifyingKey};
-use hundi_api::counter::{Payment, PaymentReviewState};
+use hundi_api::customer::{Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_node::money::show;
 use hundi_risk::life::YEAR;

@@ -21,7 +21,7 @@ use crate::storage::db::collections::Collection;
 use crate::storage::db::holders::{self, Holder, Phone, State};
 use crate::storage::db::{compat, customer_details, notes, risk};
 use crate::storage::journal::{AccountRow, StoreError};
-use hundi_api::counter::{Payment, Place};
+use hundi_api::customer::{Payment, Place};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::Input;
 use hundi_ledger::money::Currency;

@@ -10,9 +10,9 @@ use crate::service::input::Body;
 use crate::service::payments::list::{PaymentFilter, list_for_owner};
 use crate::service::policy::via::{self, LabelledPayments};
 use crate::storage::journal::AccountRow;
-use hundi_api::counter::{Account, Accounts};
+use hundi_api::customer::{Account, Accounts};
 use hundi_journal::account::CustomerId;
-use hundi_node::api::described::describe_operation;
+use hundi_node::api::openapi::describe_operation;
 use serde::Serialize;
 use utoipa::ToSchema;
 

@@ -13,8 +13,8 @@ use crate::service::offline::grants::{freeze_lost, reason_name};
 use crate::service::{Service, parse};
 use crate::storage::db::devices;
 use blake3::Hash;
-use hundi_api::counter::{Device, Devices, Label};
-use hundi_api::people;
+use hundi_api::customer::{Device, Devices, Label};
+use hundi_api::phone_wallet;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, PublicKey};
@@ -123,7 +123,7 @@ pub(crate) fn account_devices(
     asks: Option<AuthorId>,
     customer: CustomerId,
     currency: Currency,
-) -> Vec<(PublicKey, people::Device)> {
+) -> Vec<(PublicKey, phone_wallet::Device)> {
     let keys = bank.customers().get(&customer).map(|held| held.authors.iter());
     let device = |key: &PublicKey| {
         let author = AuthorId { bank: bank.number(), key: *key };
@@ -132,7 +132,7 @@ pub(crate) fn account_devices(
         let reserved = |serial| available_balance(bank, Account::Reserve(author, serial), currency);
         let open = known.grants.iter().filter(|(serial, _)| reserved(**serial) > 0);
         let last = open.map(|(_, state)| u64::from(state.grant.claim_until)).max();
-        let device = people::Device {
+        let device = phone_wallet::Device {
             author: author.to_string(),
             is_this: Some(author) == asks,
             frozen,

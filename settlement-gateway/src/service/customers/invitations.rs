@@ -21,7 +21,7 @@ use hundi_journal::input::{Operation, OperationKind};
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::join::INVITATION_BYTES;
 use hundi_ledger::money::Currency;
-use hundi_node::api::window::Pagination;
+use hundi_node::api::pagination::Pagination;
 use hundi_node::money::{parse_currency, plain_digit};
 use serde_json::Value;
 use std::collections::BTreeSet;

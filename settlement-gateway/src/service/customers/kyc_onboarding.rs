@@ -26,7 +26,7 @@ use crate::storage::db::{
 use crate::storage::journal::{AccountRow, StoreError};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
-use hundi_node::api::window::Pagination;
+use hundi_node::api::pagination::Pagination;
 use hundi_node::money::parse_currency;
 use serde::Deserialize;
 use serde_json::Value;

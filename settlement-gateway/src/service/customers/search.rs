@@ -16,7 +16,7 @@ use crate::storage::db::holders::{self, Phone};
 use crate::storage::db::{if_migrated, notes};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::CustomerId;
-use hundi_node::api::window::{Pagination, StaleCursor};
+use hundi_node::api::pagination::{Pagination, StaleCursor};
 use hundi_node::pasted;
 use serde::Deserialize;
 use std::collections::BTreeSet;

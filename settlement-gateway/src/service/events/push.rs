@@ -11,7 +11,7 @@ use crate::service::{Service, secret};
 use crate::storage::db::Database;
 use crate::storage::db::push::{CHANGED, SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
-use hundi_api::people::{PushStatus, Subscription};
+use hundi_api::phone_wallet::{PushStatus, Subscription};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_ledger::id::AuthorId;
 use hundi_node::money::decimals;

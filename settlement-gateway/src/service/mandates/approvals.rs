@@ -22,7 +22,7 @@ use crate::storage::db::mandates::{Id, Mandate, party};
 use crate::storage::db::payment_approvals::{
     self, APPROVALS, Approval, DECISIONS, Decision, PAYMENTS,
 };
-use hundi_api::counter::Pay;
+use hundi_api::customer::Pay;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
 use serde::Serialize;

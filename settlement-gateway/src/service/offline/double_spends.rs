@@ -22,7 +22,7 @@ use hundi_journal::state::{Case as CaseState, EntryState, EntryStatus};
 use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::record::entry::{Class, SignedHeader};
 use hundi_ledger::record::proof::Proof;
-use hundi_node::api::window::Pagination;
+use hundi_node::api::pagination::Pagination;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![

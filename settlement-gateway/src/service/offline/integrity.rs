@@ -16,7 +16,7 @@ use crate::storage::db::integrity::{LastChange, REPORTS, StoredReport};
 use crate::storage::db::{Database, erase};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
-use hundi_ledger::ask::ASKING_SECONDS_MAX;
+use hundi_ledger::device_request::ASKING_SECONDS_MAX;
 use hundi_ledger::id::{AuthorId, PublicKey};
 use serde_json::json;
 use std::time::Duration;

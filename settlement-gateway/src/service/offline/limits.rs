@@ -21,7 +21,7 @@ use hundi_journal::refusal::HandleError;
 use hundi_journal::renewal::RenewalSettings;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::{Amount, Currency};
-use hundi_node::api::window::Pagination;
+use hundi_node::api::pagination::Pagination;
 use std::collections::BTreeMap;
 
 pub(crate) fn commands() -> Vec<Command> {

@@ -12,7 +12,7 @@ use crate::service::command::{self, Call, Command, change, read};
 use crate::service::error::Problem;
 use crate::storage::db::villages;
 use hundi_journal::renewal::OfflineAllowance;
-use hundi_node::near::BoxName;
+use hundi_node::phone_listener::BoxName;
 use hundi_node::village::VillageName;
 use std::ops::RangeInclusive;
 

@@ -12,7 +12,7 @@ use crate::service::idempotency::IdempotencyScope;
 use crate::service::input::{Body, OptionalBody};
 use crate::service::payments::refunds;
 use crate::service::posting::order_log::status_error;
-use hundi_node::api::described::describe_operation;
+use hundi_node::api::openapi::describe_operation;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![

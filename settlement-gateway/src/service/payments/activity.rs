@@ -11,7 +11,7 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::policy::{offline_review, via};
 use crate::storage::db::holds;
-use hundi_api::people::Line;
+use hundi_api::phone_wallet::Line;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{Operation, OperationKind};

@@ -28,7 +28,7 @@ use crate::service::{Service, parse, random};
 use crate::storage::db::aliases::{self, Alias, CHOSEN, CLAIMS, Claim, Id, SPELLINGS, Terms};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
-use hundi_node::api::described::describe_operation;
+use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![

@@ -13,7 +13,7 @@ use crate::service::policy::{offline_review, via};
 use crate::service::posting::{lookup, status};
 use crate::service::{Service, parse};
 use crate::storage::db::{holds, orders, payments};
-use hundi_api::counter::Payment;
+use hundi_api::customer::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{OperationKind, is_part};

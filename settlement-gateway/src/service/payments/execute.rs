@@ -19,7 +19,7 @@ use crate::service::posting::transfer::{
     Target, Transfer, insufficient_funds, key_used, posting_error,
 };
 use crate::service::risk::fraud_screening::{ScreenedPayment, screen};
-use hundi_api::counter::Payment;
+use hundi_api::customer::Payment;
 use hundi_journal::bank::HandleError;
 use hundi_journal::hold::HoldError;
 use hundi_journal::operation::OperateError;

@@ -17,7 +17,7 @@ use crate::storage::db::holds::convert;
 use crate::storage::db::mandates;
 use crate::storage::db::orders::{self, Id, Order, State};
 use axum::http::StatusCode;
-use hundi_api::counter::{Pay, Payment};
+use hundi_api::customer::{Pay, Payment};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{EscrowId, HoldTerms};
 use hundi_ledger::money::Amount;

@@ -21,7 +21,7 @@ use crate::service::{Service, parse, risk};
 use crate::storage::db::{mandates, notes};
 use crate::storage::journal::AccountRow;
 use data_encoding::HEXLOWER_PERMISSIVE;
-use hundi_api::counter::{Pay, Payee, Payment, PaymentReviewState};
+use hundi_api::customer::{Pay, Payee, Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;

@@ -26,7 +26,7 @@ use crate::service::safety::projection;
 use crate::service::{Service, parse, validate};
 use crate::storage::db::collections::Collection;
 use crate::storage::db::payments::{self, RefundSlot};
-use hundi_api::counter::Payment;
+use hundi_api::customer::Payment;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::{PARTS_MAX, Refund, is_part, part_of};
 use hundi_journal::operation::OperateError;

@@ -22,12 +22,12 @@ use crate::storage::db::Database;
 use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::payments::{self, Request as StoredRequest};
-use hundi_api::counter::{Accept, MoneyRequestState, NewMoneyRequest, Payment, Request, Requests};
+use hundi_api::customer::{Accept, MoneyRequestState, NewMoneyRequest, Payment, Request, Requests};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::money::Amount;
-use hundi_node::api::described::describe_operation;
-use hundi_node::api::window::Pagination;
+use hundi_node::api::openapi::describe_operation;
+use hundi_node::api::pagination::Pagination;
 use hundi_node::money::parse_currency;
 use std::cmp::Reverse;
 

@@ -23,7 +23,7 @@ use crate::service::risk::held_payments;
 use crate::service::safety::projection;
 use crate::service::{Service, parse};
 use crate::storage::db;
-use hundi_api::counter::{Accept, MoneyRequestState, Payment, Request, SplitProgress};
+use hundi_api::customer::{Accept, MoneyRequestState, Payment, Request, SplitProgress};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
 use hundi_journal::hold::{

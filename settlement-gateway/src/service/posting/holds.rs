@@ -18,7 +18,7 @@ use crate::service::{Service, parse};
 use crate::storage::db::Database;
 use crate::storage::db::holds::{self, convert};
 use crate::storage::journal::StoreError;
-use hundi_api::counter::MoneyRequestState;
+use hundi_api::customer::MoneyRequestState;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, History, Hold, Purpose};
 use hundi_journal::input::Input;

@@ -10,7 +10,7 @@ use crate::service::posting::review_holds::{
 };
 use crate::storage::db::holds::{self, convert};
 use crate::storage::db::payments;
-use hundi_api::counter::Payment;
+use hundi_api::customer::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{EscrowId, Hold};
 use hundi_journal::input::{Operation, OperationKind, PARTS_MAX, part_of};

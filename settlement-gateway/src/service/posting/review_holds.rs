@@ -7,7 +7,7 @@ use crate::service::error::Problem;
 use crate::storage::db::holds::{Hold as Row, convert};
 use crate::storage::db::{Database, orders, risk};
 use crate::storage::journal::StoreError;
-use hundi_api::counter::{PaymentReview, PaymentReviewState};
+use hundi_api::customer::{PaymentReview, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Purpose};
 

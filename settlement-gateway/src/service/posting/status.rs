@@ -5,7 +5,7 @@ use super::review_holds::review_state;
 use crate::dto::refunds::PaymentStatus::{self, Cancelled, Expired, Failed, Pending, Succeeded};
 use crate::service::Service;
 use crate::service::error::Problem;
-use hundi_api::counter::PaymentReviewState;
+use hundi_api::customer::PaymentReviewState;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 

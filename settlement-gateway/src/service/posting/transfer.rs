@@ -4,7 +4,7 @@ use super::order_log::Funding;
 use crate::bank::handle::AskBankError;
 use crate::base::payment_id::PaymentId;
 use crate::service::error::Problem;
-use hundi_api::counter::Place as RequestLocation;
+use hundi_api::customer::Place as RequestLocation;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
 use hundi_journal::hold::{EscrowId, HoldTerms};

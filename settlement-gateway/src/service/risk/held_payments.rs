@@ -16,7 +16,7 @@ use crate::service::{Service, parse};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::holds::convert;
 use crate::storage::db::{payments, risk};
-use hundi_api::counter::PaymentReviewState;
+use hundi_api::customer::PaymentReviewState;
 use hundi_journal::account::Account;
 use hundi_journal::hold::{Actor, EscrowId, Hold, HoldTerms};
 use hundi_risk::DAY;

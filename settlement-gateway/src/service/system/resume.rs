@@ -15,7 +15,7 @@ use crate::storage::db::recoveries::{self, Recovery};
 use crate::storage::stale_marker::{self, StaleJournal};
 use hundi_api::Done;
 use hundi_journal::input::Input;
-use hundi_node::api::described::describe_operation;
+use hundi_node::api::openapi::describe_operation;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![

@@ -18,7 +18,7 @@ use super::{
 use crate::dto::change_requests::State;
 use crate::dto::staff::Role;
 use crate::storage::journal::AccountRow;
-use hundi_api::people::Contact;
+use hundi_api::phone_wallet::Contact;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{PublicKey, SealingKey};
 use hundi_ledger::money::{Amount, Currency};

@@ -19,7 +19,7 @@ pub(crate) struct Wallet {
     pub(crate) author: String,
     pub(crate) account: String,
     #[serde(flatten)]
-    pub(crate) at: hundi_api::people::Subscription,
+    pub(crate) at: hundi_api::phone_wallet::Subscription,
 }
 
 /// The bank's Web Push identity and progress, shared by all its gateways.

@@ -8,19 +8,19 @@ use std::collections::BTreeMap;
 
 /// A payee's verdict on one log entry, taken from a receipt.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Told {
+pub(crate) struct ReceivedVerdict {
     pub(crate) signer: Author,
     /// 0 for acceptance, otherwise a refusal code.
     pub(crate) verdict: u8,
     /// Whether the payee held a freeze of the payer when it signed the receipt.
-    pub(crate) knew: bool,
+    pub(crate) knew_freeze: bool,
     /// Event step at which the receipt reached the bank.
     pub(crate) step: u64,
 }
 
 /// All receipts that reached a bank, indexed by entry id.
 pub(crate) struct Receipts {
-    told: BTreeMap<[u8; 32], Vec<Told>>,
+    verdicts: BTreeMap<[u8; 32], Vec<ReceivedVerdict>>,
     keys: BTreeMap<[u8; 32], Vec<[u8; 32]>>,
     /// Epoch of each author's earliest freeze.
     freezes: BTreeMap<Author, u32>,
@@ -34,7 +34,9 @@ impl Receipts {
     pub(super) fn new(known: &DecodedFacts<'_>, bank: &BankFacts) -> Self {
         let mut freezes = BTreeMap::new();
         for number in &bank.signed {
-            if let Some(Record::Freeze(freeze)) = known.good(*number).map(|item| &item.record) {
+            if let Some(Record::Freeze(freeze)) =
+                known.verified_item(*number).map(|item| &item.record)
+            {
                 let lowest = freezes.entry(freeze.author).or_insert(freeze.epoch);
                 *lowest = freeze.epoch.min(*lowest);
             }
@@ -46,7 +48,7 @@ impl Receipts {
             });
         let authors = entries.collect();
         let silenced = bank.silenced.iter().map(|stop| (stop.author, stop.step)).collect();
-        Self { told: BTreeMap::new(), keys: BTreeMap::new(), freezes, authors, silenced }
+        Self { verdicts: BTreeMap::new(), keys: BTreeMap::new(), freezes, authors, silenced }
     }
 
     /// Returns whether the key was reported lost, or stopped by the bank, before `step`.
@@ -64,8 +66,8 @@ impl Receipts {
         // A `freezes_epoch` of 0 means that the payee holds no complete freeze list.
         let knew = statement.freezes_epoch > 0
             && freeze.is_some_and(|epoch| *epoch <= statement.freezes_epoch);
-        let told = Told { signer, verdict: statement.verdict, knew, step };
-        self.told.entry(statement.entry).or_default().push(told);
+        let told = ReceivedVerdict { signer, verdict: statement.verdict, knew_freeze: knew, step };
+        self.verdicts.entry(statement.entry).or_default().push(told);
         self.keys.entry(statement.entry).or_default().push(key);
     }
 
@@ -75,22 +77,26 @@ impl Receipts {
     }
 
     /// Returns a payee's verdicts on an entry.
-    pub(crate) fn of(&self, entry: &[u8; 32], payee: Author) -> impl Iterator<Item = &Told> {
-        self.told.get(entry).into_iter().flatten().filter(move |told| told.signer == payee)
+    pub(crate) fn of(
+        &self,
+        entry: &[u8; 32],
+        payee: Author,
+    ) -> impl Iterator<Item = &ReceivedVerdict> {
+        self.verdicts.get(entry).into_iter().flatten().filter(move |told| told.signer == payee)
     }
 
     /// Returns the ids of the entries that `payee` accepted.
     pub(crate) fn accepted_by(&self, payee: Author) -> impl Iterator<Item = &[u8; 32]> {
-        let by = move |told: &Told| told.signer == payee && told.verdict == 0;
-        self.told.iter().filter(move |(_, told)| told.iter().any(by)).map(|(entry, _)| entry)
+        let by = move |told: &ReceivedVerdict| told.signer == payee && told.verdict == 0;
+        self.verdicts.iter().filter(move |(_, told)| told.iter().any(by)).map(|(entry, _)| entry)
     }
 
     /// Returns the signer and entry id wherever one signer gave different verdicts on the same
     /// entry.
-    pub(crate) fn at_odds(&self) -> impl Iterator<Item = (Author, &[u8; 32])> {
-        self.told.iter().flat_map(|(entry, told)| {
+    pub(crate) fn conflicting_verdicts(&self) -> impl Iterator<Item = (Author, &[u8; 32])> {
+        self.verdicts.iter().flat_map(|(entry, told)| {
             let odd = told.iter().filter(|one| {
-                let same = |other: &&Told| other.signer == one.signer;
+                let same = |other: &&ReceivedVerdict| other.signer == one.signer;
                 told.iter().filter(same).any(|other| other.verdict < one.verdict)
             });
             odd.map(move |one| (one.signer, entry))
@@ -98,11 +104,11 @@ impl Receipts {
     }
 
     /// Returns the reason if the payee's receipts so far waive the payment.
-    pub(crate) fn excludes(&self, entry: &[u8; 32], payee: Author) -> Option<&'static str> {
+    pub(crate) fn waiver_reason(&self, entry: &[u8; 32], payee: Author) -> Option<&'static str> {
         if self.of(entry, payee).any(|told| told.verdict != 0) {
             return Some("the payee refused it with a signature");
         }
-        let knew = self.of(entry, payee).any(|told| told.knew);
+        let knew = self.of(entry, payee).any(|told| told.knew_freeze);
         knew.then_some("its author was frozen, and the payee knew")
     }
 }

@@ -5,7 +5,7 @@ use crate::sealing::Plaintext;
 
 impl Replay<'_, '_, '_> {
     /// Returns the reason why a refund must not be paid, or `None` if it may be.
-    pub(super) fn refund_due(&self, decision: &Decision<'_>) -> Option<&'static str> {
+    pub(super) fn refund_rejection(&self, decision: &Decision<'_>) -> Option<&'static str> {
         let Some(Plaintext::Refund { payee, original, sum, .. }) = &decision.plaintext else {
             return Some("its body says nothing");
         };
@@ -36,7 +36,7 @@ impl Replay<'_, '_, '_> {
                 if its == original
                     && to == payee
                     && other.moved(self.books) > 0
-                    && self.intake.receipts.excludes(&other.entry.id, *payee).is_none() =>
+                    && self.intake.receipts.waiver_reason(&other.entry.id, *payee).is_none() =>
             {
                 Some(u128::from(*sum))
             }

@@ -1,8 +1,8 @@
 //! Checks the records that an honest bank signs, following the specification's "Who may sign",
 //! "What is held" and "Checkpoint" sections.
 
-use super::broken;
 use super::exactly_once::{REJECTED, SETTLED};
+use super::violation;
 use crate::facts::ItemNumber;
 use crate::known::DecodedFacts;
 use crate::records::{Author, CLOSE, Checkpoint, Item, Live, Record};
@@ -11,13 +11,13 @@ use std::collections::BTreeMap;
 
 /// Checks that a bank's records verify, that no two share an identity and version, and that its
 /// latest checkpoints match its journal.
-pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
-    let mut found = two_contents(known, bank);
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+    let mut found = conflicting_versions(known, bank);
     for number in &bank.facts.signed {
-        if known.good(*number).is_none() {
+        if known.verified_item(*number).is_none() {
             let what = format!("bank {} signed what does not verify", bank.facts.number);
             let id: Vec<[u8; 32]> = known.item(*number).map(|item| item.id).into_iter().collect();
-            found.push(broken(Invariant::BankRecords, what, &id));
+            found.push(violation(Invariant::BankRecords, what, &id));
         }
     }
     let paid = paid_under(bank);
@@ -42,7 +42,7 @@ fn version(record: &Record) -> Option<(u8, Option<Author>, u16, u32)> {
     }
 }
 
-fn two_contents(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+fn conflicting_versions(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut contents = BTreeMap::new();
     let mut found = Vec::new();
     for item in bank.facts.signed.iter().filter_map(|number| known.item(*number)) {
@@ -50,7 +50,7 @@ fn two_contents(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         let first = *contents.entry(version).or_insert(item.id);
         if first != item.id {
             let what = format!("bank {} signed two contents of one version", bank.facts.number);
-            found.push(broken(Invariant::BankRecords, what, &[first, item.id]));
+            found.push(violation(Invariant::BankRecords, what, &[first, item.id]));
         }
     }
     found
@@ -63,7 +63,8 @@ fn newest<'a>(
 ) -> BTreeMap<Author, ([u8; 32], &'a Checkpoint)> {
     let mut newest: BTreeMap<Author, ([u8; 32], &Checkpoint)> = BTreeMap::new();
     for number in signed {
-        let Some(Item { id, record: Record::Checkpoint(one), .. }) = known.good(*number) else {
+        let Some(Item { id, record: Record::Checkpoint(one), .. }) = known.verified_item(*number)
+        else {
             continue;
         };
         let rank = |id: [u8; 32], one: &Checkpoint| (one.certificate, one.number, id);
@@ -81,7 +82,7 @@ fn paid_under(bank: &Bank<'_>) -> BTreeMap<(Author, u16), i128> {
     for (id, paid) in &bank.books.paid {
         if let Some(decision) = bank.intake.decisions.get(id) {
             let header = &decision.entry.header;
-            *under.entry((header.author, header.serial)).or_default() += paid.most;
+            *under.entry((header.author, header.serial)).or_default() += paid.peak;
         }
     }
     under
@@ -100,7 +101,7 @@ fn settled_as_booked(
                 "a checkpoint states {} settled of serial {}, and {paid} was paid",
                 live.settled, live.serial
             );
-            broken(Invariant::BankRecords, what, &[*id])
+            violation(Invariant::BankRecords, what, &[*id])
         })
     });
     wrong.collect()
@@ -116,11 +117,11 @@ fn names_as_booked(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> V
         }
         let Some(outcome) = checkpoint.named(header.sequence, entry) else { continue };
         let paid = bank.books.paid(entry);
-        let wrong = outcome == SETTLED && paid.most == 0 || outcome >= REJECTED && paid.total() > 0;
+        let wrong = outcome == SETTLED && paid.peak == 0 || outcome >= REJECTED && paid.total() > 0;
         if wrong {
             let what =
                 format!("a checkpoint names outcome {outcome}, and {} was paid", paid.total());
-            found.push(broken(Invariant::BankRecords, what, &[*id, *entry]));
+            found.push(violation(Invariant::BankRecords, what, &[*id, *entry]));
         }
     }
     found
@@ -139,11 +140,11 @@ fn ended_is_used_up(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> 
         let grant = bank.intake.grants.get(&(checkpoint.author, live.serial));
         has_ended && grant.is_some_and(|grant| live.total != grant.limit)
     });
-    let tell = |live: &Live| {
+    let report = |live: &Live| {
         let what = format!("a checkpoint leaves something of serial {}, which ended", live.serial);
-        broken(Invariant::BankRecords, what, &[*id])
+        violation(Invariant::BankRecords, what, &[*id])
     };
-    wrong.map(tell).collect()
+    wrong.map(report).collect()
 }
 
 /// Walks the log back from a checkpoint's settled frontier. Under an active grant, every unlisted
@@ -155,14 +156,14 @@ fn decided_is_paid(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> V
         let live = checkpoint.live.iter().any(|live| live.serial == header.serial);
         let honoured = decision.grant.is_some_and(|it| bank.facts.clock_s < it.claim_until);
         let named = checkpoint.named(header.sequence, &entry.id).is_some();
-        let what = match bank.books.paid(&entry.id).most {
+        let what = match bank.books.paid(&entry.id).peak {
             0 => Some("a checkpoint calls decided what was neither paid nor named"),
             _ if checkpoint.is_complete() => Some("a complete checkpoint does not name a payment"),
             _ => None,
         };
         let counts = header.amount > 0 && live && honoured && !named;
         if let Some(what) = what.filter(|_| counts) {
-            found.push(broken(Invariant::BankRecords, what.to_owned(), &[*id, entry.id]));
+            found.push(violation(Invariant::BankRecords, what.to_owned(), &[*id, entry.id]));
         }
         at = (header.sequence > 0).then_some(header.previous);
     }

@@ -1,10 +1,10 @@
 //! Checks invariant I8 (bounded resource use), following the specification's "What is held" and
 //! "Order of items" sections.
 
-use super::broken;
+use super::violation;
 use crate::facts::{Counters, NodeFacts};
 use crate::known::DecodedFacts;
-use crate::rules::convergence::Joined;
+use crate::rules::convergence::CoreCache;
 use crate::run::{Broken, Invariant};
 
 /// Maximum number of receipts stored per signer.
@@ -19,8 +19,8 @@ const VERIFIED_UNCERTIFIED_MAX: u64 = 64;
 
 /// Checks that each honest node stores no more entries than its carry windows admit, and stays
 /// within the cache and verification limits.
-pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
-    let (mut found, mut joined) = (Vec::new(), Joined::default());
+pub(crate) fn check(known: &DecodedFacts<'_>) -> Vec<Broken> {
+    let (mut found, mut joined) = (Vec::new(), CoreCache::default());
     for node in known.facts.moments.iter().flat_map(|moment| &moment.nodes) {
         if !node.honest {
             continue;
@@ -60,6 +60,6 @@ fn above(node: &NodeFacts, what: &str, counted: u64, limit: u64) -> Option<Broke
     (counted > limit).then(|| {
         let what =
             format!("node {} counts {counted} {what}, at most {limit} are allowed", node.node);
-        broken(Invariant::Bounded, what, &[])
+        violation(Invariant::Bounded, what, &[])
     })
 }

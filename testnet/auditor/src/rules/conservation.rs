@@ -1,6 +1,6 @@
 //! Checks invariant I4 (conservation of money) against balances recomputed from the journal.
 
-use super::broken;
+use super::violation;
 use crate::books::Books;
 use crate::facts::{Account, Transaction};
 use crate::run::{Bank, Broken, Invariant};
@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that every transaction sums to zero per currency, reserves use their grant's currency, no
 /// account is overdrawn, and the bank's reported balances match its postings.
-pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = Vec::new();
     let mut books = Books::default();
     let mut overdrawn = BTreeSet::new();
     for transaction in &bank.facts.transactions {
-        found.extend(balances(transaction));
-        found.extend(currencies(bank, transaction));
+        found.extend(check_balanced(transaction));
+        found.extend(check_currencies(bank, transaction));
         books.post(transaction);
         for posting in &transaction.postings {
             let key = (posting.account, posting.currency);
@@ -22,33 +22,33 @@ pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
             if balance < 0 && never_overdrawn(&posting.account) && overdrawn.insert(key) {
                 let what =
                     format!("{:?} at {balance} after step {}", posting.account, transaction.step);
-                found.push(broken(Invariant::Conservation, what, transaction.entry.as_slice()));
+                found.push(violation(Invariant::Conservation, what, transaction.entry.as_slice()));
             }
         }
     }
-    found.extend(stated(bank));
+    found.extend(check_reported_balances(bank));
     found
 }
 
-fn balances(transaction: &Transaction) -> Option<Broken> {
+fn check_balanced(transaction: &Transaction) -> Option<Broken> {
     let mut sums: BTreeMap<[u8; 3], i128> = BTreeMap::new();
     for posting in &transaction.postings {
         *sums.entry(posting.currency).or_default() += i128::from(posting.amount);
     }
     sums.values().any(|sum| *sum != 0).then(|| {
         let what = format!("the transaction of step {} does not balance", transaction.step);
-        broken(Invariant::Conservation, what, transaction.entry.as_slice())
+        violation(Invariant::Conservation, what, transaction.entry.as_slice())
     })
 }
 
-fn currencies(bank: &Bank<'_>, transaction: &Transaction) -> Option<Broken> {
+fn check_currencies(bank: &Bank<'_>, transaction: &Transaction) -> Option<Broken> {
     let wrong = transaction.postings.iter().find(|posting| {
         let Account::Reserve { author, serial } = posting.account else { return false };
         let grant = bank.intake.grants.get(&(author, serial));
         grant.is_some_and(|grant| grant.currency.as_bytes() != posting.currency)
     })?;
     let what = format!("{:?} moved in a currency that is not its grant's", wrong.account);
-    Some(broken(Invariant::Conservation, what, transaction.entry.as_slice()))
+    Some(violation(Invariant::Conservation, what, transaction.entry.as_slice()))
 }
 
 /// Returns whether an account holds funds and so must never have a negative balance.
@@ -63,7 +63,7 @@ fn never_overdrawn(account: &Account) -> bool {
     )
 }
 
-fn stated(bank: &Bank<'_>) -> Vec<Broken> {
+fn check_reported_balances(bank: &Bank<'_>) -> Vec<Broken> {
     let mut left = bank.books.balances.clone();
     for posting in &bank.facts.balances {
         *left.entry((posting.account, posting.currency)).or_default() -= i128::from(posting.amount);
@@ -72,7 +72,7 @@ fn stated(bank: &Bank<'_>) -> Vec<Broken> {
     wrong
         .map(|((account, _), difference)| {
             let what = format!("{account:?} is stated {difference} below its postings");
-            broken(Invariant::Conservation, what, &[])
+            violation(Invariant::Conservation, what, &[])
         })
         .collect()
 }

@@ -1,7 +1,7 @@
 //! Checks invariant I1 (replica convergence), following the specification's "What is held" and
 //! "Digests" sections.
 
-use super::broken;
+use super::violation;
 use crate::core::{Core, join};
 use crate::facts::{ItemNumber, Moment, NodeFacts};
 use crate::known::DecodedFacts;
@@ -12,9 +12,9 @@ use std::rc::Rc;
 
 /// A cache of computed core sets, keyed by item list. In a converged network most nodes share one.
 #[derive(Default)]
-pub(super) struct Joined(BTreeMap<Vec<ItemNumber>, Rc<Core>>);
+pub(super) struct CoreCache(BTreeMap<Vec<ItemNumber>, Rc<Core>>);
 
-impl Joined {
+impl CoreCache {
     pub(super) fn of(&mut self, known: &DecodedFacts<'_>, node: &NodeFacts) -> Option<Rc<Core>> {
         let mut items = node.core.clone()?;
         items.sort_unstable();
@@ -28,11 +28,11 @@ impl Joined {
     }
 }
 
-pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
-    let (mut found, mut joined) = (Vec::new(), Joined::default());
+pub(crate) fn check(known: &DecodedFacts<'_>) -> Vec<Broken> {
+    let (mut found, mut joined) = (Vec::new(), CoreCache::default());
     for moment in &known.facts.moments {
         for node in moment.nodes.iter().filter(|node| node.honest) {
-            found.extend(digest_follows(known, &mut joined, node));
+            found.extend(check_digest(known, &mut joined, node));
         }
         if moment.quiet {
             found.extend(components_agree(known, &mut joined, moment));
@@ -42,9 +42,9 @@ pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
 }
 
 /// Checks that the digest that a node reports matches the one recomputed from its items.
-fn digest_follows(
+fn check_digest(
     known: &DecodedFacts<'_>,
-    joined: &mut Joined,
+    joined: &mut CoreCache,
     node: &NodeFacts,
 ) -> Option<Broken> {
     // The specification does not define the digest of a node that replicates only a range of
@@ -53,13 +53,17 @@ fn digest_follows(
     let core = joined.of(known, node)?;
     (core.digest != stated).then(|| {
         let what = format!("node {} states another digest than its items have", node.node);
-        broken(Invariant::Convergence, what, &[])
+        violation(Invariant::Convergence, what, &[])
     })
 }
 
 /// Checks that connected honest nodes in an idle network hold the same core set wherever their
 /// author ranges overlap. Each node is compared with the first one that has the widest range.
-fn components_agree(known: &DecodedFacts<'_>, joined: &mut Joined, moment: &Moment) -> Vec<Broken> {
+fn components_agree(
+    known: &DecodedFacts<'_>,
+    joined: &mut CoreCache,
+    moment: &Moment,
+) -> Vec<Broken> {
     let mut components: BTreeMap<u32, Vec<&NodeFacts>> = BTreeMap::new();
     for node in moment.nodes.iter().filter(|node| node.honest) {
         components.entry(node.component).or_default().push(node);
@@ -77,13 +81,13 @@ fn components_agree(known: &DecodedFacts<'_>, joined: &mut Joined, moment: &Mome
 
 fn agree(
     known: &DecodedFacts<'_>,
-    joined: &mut Joined,
+    joined: &mut CoreCache,
     one: &NodeFacts,
     other: &NodeFacts,
 ) -> Option<Broken> {
     let differ = |what: String| {
         let what = format!("nodes {} and {} of a quiet component {what}", one.node, other.node);
-        Some(broken(Invariant::Convergence, what, &[]))
+        Some(violation(Invariant::Convergence, what, &[]))
     };
     if let (Some(a), Some(b)) = (joined.of(known, one), joined.of(known, other)) {
         if Rc::ptr_eq(&a, &b) {
@@ -113,7 +117,7 @@ fn agree(
             other.node,
             keys.len()
         );
-        return Some(broken(Invariant::Convergence, what, &keys));
+        return Some(violation(Invariant::Convergence, what, &keys));
     }
     let whole = one.scope.is_none() && other.scope.is_none();
     match (one.digest, other.digest) {

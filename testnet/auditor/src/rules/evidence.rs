@@ -1,8 +1,8 @@
 //! Checks invariant I6 (double spending is proven and the key frozen), following the
 //! specification's "Contradictions" and "What is held" sections.
 
-use super::broken;
-use super::convergence::Joined;
+use super::convergence::CoreCache;
+use super::violation;
 use crate::contradiction::contradict;
 use crate::core::Core;
 use crate::facts::{ItemNumber, Moment, NodeFacts};
@@ -19,8 +19,8 @@ use std::rc::Rc;
 ///
 /// Nodes whose author range excludes the double spender are skipped. They need the proof only until
 /// its spending grant expires, which the simulator checks.
-pub(crate) fn spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
-    let (mut found, mut joined) = (Vec::new(), Joined::default());
+pub(crate) fn check_proofs_spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
+    let (mut found, mut joined) = (Vec::new(), CoreCache::default());
     for moment in known.facts.moments.iter().filter(|moment| moment.quiet) {
         let mut components: BTreeMap<u32, Vec<&NodeFacts>> = BTreeMap::new();
         for node in honest(moment) {
@@ -38,7 +38,7 @@ pub(crate) fn spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
                         "node {} holds no proof of a contradiction in its component",
                         node.node
                     );
-                    found.push(broken(Invariant::Evidence, what, &pair));
+                    found.push(violation(Invariant::Evidence, what, &pair));
                 }
             }
         }
@@ -57,7 +57,7 @@ fn held(node: &NodeFacts) -> impl Iterator<Item = ItemNumber> {
 
 fn holds_proof(known: &DecodedFacts<'_>, node: &NodeFacts, author: Author) -> bool {
     held(node).any(|number| {
-        let item = known.good(number).map(|item| &item.record);
+        let item = known.verified_item(number).map(|item| &item.record);
         matches!(item, Some(Record::Proof(proof)) if proof.author == author)
     })
 }
@@ -108,7 +108,7 @@ struct Log {
 
 /// Checks that a bank eventually freezes each of its authors for which it holds contradicting
 /// headers.
-pub(crate) fn frozen(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check_frozen(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     if !known.facts.liveness {
         return Vec::new();
     }
@@ -116,7 +116,7 @@ pub(crate) fn frozen(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         .facts
         .signed
         .iter()
-        .filter_map(|number| match &known.good(*number)?.record {
+        .filter_map(|number| match &known.verified_item(*number)?.record {
             Record::Freeze(freeze) => Some(freeze.author),
             _ => None,
         })
@@ -132,7 +132,7 @@ pub(crate) fn frozen(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
             "bank {} has two contradicting headers since step {} and froze nobody, key",
             bank.facts.number, found.step
         );
-        broken(Invariant::Evidence, what, &[author.key])
+        violation(Invariant::Evidence, what, &[author.key])
     });
     found.collect()
 }

@@ -1,7 +1,7 @@
 //! Checks invariant I5 (each entry settles at most once), following the specification's "Entry" and
 //! "Checkpoint" sections. Entry ids exclude signatures, so a re-signed copy is the same entry.
 
-use super::broken;
+use super::violation;
 use crate::facts::Answer;
 use crate::known::DecodedFacts;
 use crate::run::{Bank, Broken, Invariant};
@@ -15,18 +15,18 @@ pub(super) const REJECTED: u8 = 16;
 
 /// Checks that an entry is paid only after a valid copy has arrived, and never above its amount.
 /// Its final outcome must not change, and must match the journal.
-pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = Vec::new();
     for id in bank.books.paid.keys() {
         let Some(decision) = bank.intake.decisions.get(id) else {
             let what = "paid, and no copy that verifies has reached the bank".to_owned();
-            found.push(broken(Invariant::ExactlyOnce, what, &[*id]));
+            found.push(violation(Invariant::ExactlyOnce, what, &[*id]));
             continue;
         };
         let moved = decision.moved(&bank.books);
-        if moved > i128::from(decision.worth()) {
-            let what = format!("paid {moved} of a promise of {}", decision.worth());
-            found.push(broken(Invariant::ExactlyOnce, what, &[*id]));
+        if moved > i128::from(decision.payable_max()) {
+            let what = format!("paid {moved} of a promise of {}", decision.payable_max());
+            found.push(violation(Invariant::ExactlyOnce, what, &[*id]));
         }
     }
     let mut answers: BTreeMap<[u8; 32], Vec<&Answer>> = BTreeMap::new();
@@ -34,7 +34,7 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         answers.entry(answer.entry).or_default().push(answer);
     }
     for (id, answers) in answers {
-        found.extend(one_answer(bank, &id, &answers));
+        found.extend(check_outcome_stable(bank, &id, &answers));
         found.extend(as_booked(bank, &id, &answers));
     }
     if known.facts.liveness {
@@ -45,21 +45,21 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
 
 /// Checks that an entry's final outcome never changes. The one exception is from settled to
 /// returned, if the payee waived the payment or never enrolled.
-fn one_answer(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
+fn check_outcome_stable(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
     let changed = answers.iter().zip(answers.iter().skip(1)).find(|(one, next)| {
         let returned = one.outcome == Some(SETTLED) && next.outcome == Some(RETURNED);
         (one.outcome, one.amount) != (next.outcome, next.amount)
-            && !(returned && (given_up(bank, id) || !is_enrolled(bank, id)))
+            && !(returned && (is_waived(bank, id) || !is_enrolled(bank, id)))
     })?;
     let what = format!("answered {:?}, later {:?}", changed.0.outcome, changed.1.outcome);
-    Some(broken(Invariant::ExactlyOnce, what, &[*id]))
+    Some(violation(Invariant::ExactlyOnce, what, &[*id]))
 }
 
 /// Returns whether the payee signed a refusal of the entry, or accepted it knowing of the payer's
 /// freeze.
-fn given_up(bank: &Bank<'_>, id: &[u8; 32]) -> bool {
+fn is_waived(bank: &Bank<'_>, id: &[u8; 32]) -> bool {
     let payee = bank.intake.decisions.get(id).and_then(crate::intake::Decision::payee);
-    payee.is_some_and(|payee| bank.intake.receipts.excludes(id, payee).is_some())
+    payee.is_some_and(|payee| bank.intake.receipts.waiver_reason(id, payee).is_some())
 }
 
 /// Returns `false` only if the entry pays an author of this bank that never enrolled.
@@ -75,9 +75,9 @@ fn is_enrolled(bank: &Bank<'_>, id: &[u8; 32]) -> bool {
 fn as_booked(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
     let (last, paid) = (answers.last()?, bank.books.paid(id));
     let decision = bank.intake.decisions.get(id);
-    let moved = decision.map_or(paid.most, |decision| decision.moved(&bank.books));
+    let moved = decision.map_or(paid.peak, |decision| decision.moved(&bank.books));
     let fits = match last.outcome {
-        Some(SETTLED) => [paid.most, moved].contains(&i128::from(last.amount)),
+        Some(SETTLED) => [paid.peak, moved].contains(&i128::from(last.amount)),
         Some(outcome) if outcome >= REJECTED => paid.total() == 0,
         _ => true,
     };
@@ -88,7 +88,7 @@ fn as_booked(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Brok
             last.amount,
             paid.total()
         );
-        broken(Invariant::ExactlyOnce, what, &[*id])
+        violation(Invariant::ExactlyOnce, what, &[*id])
     })
 }
 
@@ -98,6 +98,6 @@ fn unanswered(bank: &Bank<'_>) -> Vec<Broken> {
         bank.facts.answers.iter().map(|answer| answer.entry).collect();
     let silent = bank.books.paid.keys().filter(|id| !answered.contains(*id));
     silent
-        .map(|id| broken(Invariant::ExactlyOnce, "paid and never answered".to_owned(), &[*id]))
+        .map(|id| violation(Invariant::ExactlyOnce, "paid and never answered".to_owned(), &[*id]))
         .collect()
 }

@@ -1,7 +1,7 @@
 //! Checks invariant I7 (an honest author never appears to double-spend), following the
 //! specification's "Contradictions" and "Receipt" sections.
 
-use super::broken;
+use super::violation;
 use crate::contradiction;
 use crate::facts::ItemNumber;
 use crate::known::DecodedFacts;
@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that honest authors have no contradicting or forged headers, persist items before sending
 /// them, and sign nothing after their key is stopped.
-pub(crate) fn judge(known: &DecodedFacts<'_>) -> Vec<Broken> {
+pub(crate) fn check(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let mut found = contradictions(known);
     found.extend(not_durable(known));
     found.extend(signed_after_stop(known));
@@ -42,13 +42,13 @@ fn contradictions(known: &DecodedFacts<'_>) -> Vec<Broken> {
         let headers: Vec<SignedHeader> = seen.flat_map(|number| known.headers(number)).collect();
         if let Some(pair) = contradiction::find(&headers) {
             let what = "somebody honest signed two headers that contradict each other".to_owned();
-            found.push(broken(Invariant::NoFraming, what, &pair.map(|header| header.id)));
+            found.push(violation(Invariant::NoFraming, what, &pair.map(|header| header.id)));
         }
         let foreign: BTreeSet<[u8; 32]> =
             headers.iter().map(|header| header.id).filter(|id| !signed.contains(id)).collect();
         for id in foreign {
             let what = "a signature of somebody honest that it never made".to_owned();
-            found.push(broken(Invariant::NoFraming, what, &[id]));
+            found.push(violation(Invariant::NoFraming, what, &[id]));
         }
     }
     found
@@ -64,7 +64,7 @@ fn not_durable(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let found = early.filter_map(|departure| {
         let id = known.item(departure.item)?.id;
         let what = format!("left at step {}, and was not durable before", departure.step);
-        Some(broken(Invariant::NoFraming, what, &[id]))
+        Some(violation(Invariant::NoFraming, what, &[id]))
     });
     found.collect()
 }
@@ -84,7 +84,7 @@ fn signed_after_stop(known: &DecodedFacts<'_>) -> Vec<Broken> {
                 "signed at step {} with a key that was stopped at {}",
                 signing.step, stop.step
             );
-            found.push(broken(Invariant::NoFraming, what, &[item.id]));
+            found.push(violation(Invariant::NoFraming, what, &[item.id]));
         }
     }
     found
@@ -92,12 +92,12 @@ fn signed_after_stop(known: &DecodedFacts<'_>) -> Vec<Broken> {
 
 /// Checks that no honest payee's receipts at the bank give different verdicts on the same entry.
 pub(crate) fn two_verdicts(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
-    let at_odds = bank.intake.receipts.at_odds();
+    let at_odds = bank.intake.receipts.conflicting_verdicts();
     let honest = at_odds.filter(|(signer, _)| known.facts.honest.contains(signer));
     honest
         .map(|(_, entry)| {
             let what = "somebody honest signed two verdicts on one entry".to_owned();
-            broken(Invariant::NoFraming, what, &[*entry])
+            violation(Invariant::NoFraming, what, &[*entry])
         })
         .collect()
 }

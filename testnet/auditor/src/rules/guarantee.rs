@@ -5,19 +5,19 @@
 //! cover what holds in any order: who may be paid, when and how much, and that no payment that
 //! still fits is skipped.
 
-use super::broken;
 use super::solvency::{authors_of, guarantee_paid};
+use super::violation;
 use crate::books::{Books, Paid};
 use crate::contradiction::contradict;
 use crate::facts::Account;
-use crate::intake::{Decision, Due, belong_together};
+use crate::intake::{Decision, Expectation, are_related};
 use crate::known::DecodedFacts;
 use crate::records::{Author, Grant, SignedHeader};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
 /// Checks a bank's provisional and guarantee payments against step 3 of the loss rule.
-pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = pool_exceeded(bank);
     let mut payees: BTreeMap<((Author, u16), Author), i128> = BTreeMap::new();
     for (id, paid) in &bank.books.paid {
@@ -26,36 +26,36 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         let key = (grant.author, grant.serial);
         *payees.entry((key, payee)).or_default() += paid.guarantee;
         if (paid.provisional || paid.guarantee > 0)
-            && let Some(why) = undue(known, bank, decision, grant, paid)
+            && let Some(why) = disallowed_reason(known, bank, decision, grant, paid)
         {
-            let what = format!("{} paid as by the guarantee, {why}", paid.most);
-            found.push(broken(Invariant::LossRule, what, &[*id]));
+            let what = format!("{} paid as by the guarantee, {why}", paid.peak);
+            found.push(violation(Invariant::LossRule, what, &[*id]));
         }
     }
     for ((key, payee), paid) in &payees {
-        let shared = shared(bank, key.0);
+        let shared = shared_guarantee(bank, key.0);
         if paid * 2 > i128::from(shared) {
             let what = format!("one payee got {paid} of a guarantee of {shared}");
-            found.push(broken(Invariant::LossRule, what, &[payee.key]));
+            found.push(violation(Invariant::LossRule, what, &[payee.key]));
         }
     }
     if known.facts.liveness {
         for author in bank.intake.contradicted.keys() {
-            found.extend(passed_over(known, bank, *author));
+            found.extend(skipped_payments(known, bank, *author));
         }
     }
     found
 }
 
 /// Returns the guarantee shared by all grants of the author's customer: the largest among them.
-fn shared(bank: &Bank<'_>, author: Author) -> u64 {
+fn shared_guarantee(bank: &Bank<'_>, author: Author) -> u64 {
     let group = authors_of(bank, author);
     let grants = bank.intake.grants.values().filter(|grant| group.contains(&grant.author));
     grants.map(|grant| grant.guarantee).max().unwrap_or(0)
 }
 
 /// Returns the reason why a provisional or guarantee payment was not allowed, if there is one.
-fn undue(
+fn disallowed_reason(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
     decision: &Decision<'_>,
@@ -67,7 +67,7 @@ fn undue(
         let mut draws = bank.facts.draws.iter().filter(|draw| draw.author == grant.author);
         draws.any(|draw| draw.clock_s >= grant.claim_until && draw.step <= paid.step)
     };
-    let mut kept = bank.intake.kept(grant.author);
+    let mut kept = bank.intake.locked_grants(grant.author);
     if !bank.intake.contradicted.contains_key(&grant.author) {
         Some("without a contradiction")
     } else if paid.clock_s < grant.claim_until || kept.any(|it| paid.clock_s < it.claim_until) {
@@ -76,7 +76,7 @@ fn undue(
         Some("under a bearer grant")
     } else if paid.guarantee > 0 && !drawn() {
         Some("and no randomness drawn for the order after the end of claims")
-    } else if paid.guarantee > 0 && belong_together(bank.facts, grant.author, payee) {
+    } else if paid.guarantee > 0 && are_related(bank.facts, grant.author, payee) {
         Some("to a payee that belongs to the payer")
     } else if accepted_both(known, bank, decision, payee, Some(paid.step)) {
         Some("to a payee that accepted what contradicts it, too")
@@ -131,7 +131,7 @@ fn pool_exceeded(bank: &Bank<'_>) -> Vec<Broken> {
             let pool = pool.copied().unwrap_or_default();
             if *open > pool && posting.amount < 0 {
                 let what = format!("{open} open beyond reserves with {pool} in the pool");
-                found.push(broken(Invariant::LossRule, what, transaction.entry.as_slice()));
+                found.push(violation(Invariant::LossRule, what, transaction.entry.as_slice()));
             }
         }
     }
@@ -140,10 +140,10 @@ fn pool_exceeded(bank: &Bank<'_>) -> Vec<Broken> {
 
 /// Reports eligible waiting payments that were left unpaid although the remaining reserves or
 /// guarantee would cover them.
-fn passed_over(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec<Broken> {
+fn skipped_payments(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec<Broken> {
     let drawn = bank.facts.draws.iter().any(|draw| draw.author == author);
     let since = bank.intake.contradicted.get(&author).map_or(0, |found| found.step);
-    let kept: Vec<&Grant> = bank.intake.kept(author).collect();
+    let kept: Vec<&Grant> = bank.intake.locked_grants(author).collect();
     if !drawn || kept.iter().any(|grant| bank.facts.clock_s <= grant.claim_until) {
         return Vec::new();
     }
@@ -156,31 +156,33 @@ fn passed_over(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec
     let reserve: i128 = left.sum();
     let decisions = bank.intake.order.iter().map(|id| &bank.intake.decisions[id]);
     let of = decisions.filter(|decision| {
-        decision.entry.header.author == author && decision.due == Due::Contested
+        decision.entry.header.author == author && decision.due == Expectation::Contested
     });
-    let unpaid = of.filter(|decision| bank.books.paid(&decision.entry.id).most == 0);
+    let unpaid = of.filter(|decision| bank.books.paid(&decision.entry.id).peak == 0);
     let fits = unpaid.filter(|decision| {
         let (Some(payee), Some(grant)) = (decision.payee(), decision.grant) else { return false };
-        let amount = i128::from(decision.worth());
+        let amount = i128::from(decision.payable_max());
         let told = || bank.intake.receipts.of(&decision.entry.id, payee);
-        let excluded = told().any(|told| told.verdict != 0 || told.knew)
-            || belong_together(bank.facts, author, payee)
+        let excluded = told().any(|told| told.verdict != 0 || told.knew_freeze)
+            || are_related(bank.facts, author, payee)
             || accepted_both(known, bank, decision, payee, None);
-        grant.flags == 0 && !excluded && (amount <= reserve || amount <= beyond(bank, grant, payee))
+        grant.flags == 0
+            && !excluded
+            && (amount <= reserve || amount <= guarantee_available(bank, grant, payee))
     });
     let found = fits.map(|decision| {
-        let amount = decision.worth();
+        let amount = decision.payable_max();
         let what = format!("{amount} passed over after the end of claims, though it still fits");
-        broken(Invariant::LossRule, what, &[decision.entry.id])
+        violation(Invariant::LossRule, what, &[decision.entry.id])
     });
     found.collect()
 }
 
 /// Returns how much `payee` can still get from the guarantee, given the per-customer, per-payee and
 /// pool limits.
-fn beyond(bank: &Bank<'_>, grant: &Grant, payee: Author) -> i128 {
+fn guarantee_available(bank: &Bank<'_>, grant: &Grant, payee: Author) -> i128 {
     let group = authors_of(bank, grant.author);
-    let shared = i128::from(shared(bank, grant.author).min(grant.guarantee));
+    let shared = i128::from(shared_guarantee(bank, grant.author).min(grant.guarantee));
     let paid = guarantee_paid(bank, &bank.books, &group);
     let same = authors_of(bank, payee);
     let to_payee = bank.books.paid.iter().filter(|(id, _)| {

@@ -1,8 +1,8 @@
 //! Checks invariant I2 (no honest loss): the bank settles every timely payment that an honest payee
 //! accepts from an honest payer. See the specification's "Grant" and "Checkpoint" sections.
 
-use super::broken;
-use crate::intake::{Decision, Due};
+use super::violation;
+use crate::intake::{Decision, Expectation};
 use crate::known::DecodedFacts;
 use crate::run::{Bank, Broken, Invariant};
 use crate::sealing::Plaintext;
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 /// Checks that payments that reach the bank in time are settled unless their author double-spent.
 /// This covers valid payments, and any that an honest payee accepted from an honest payer.
-pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let honest = &known.facts.honest;
     let accepted: BTreeSet<[u8; 32]> = known
         .facts
@@ -31,8 +31,8 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
         }
         let in_time =
             decision.grant.is_some_and(|grant| decision.arrival.clock_s < grant.claim_until);
-        let owed = decision.due == Due::Paid || accepted.contains(id) && in_time;
-        if owed && let Some(how) = lost(known, bank, decision) {
+        let owed = decision.due == Expectation::Paid || accepted.contains(id) && in_time;
+        if owed && let Some(how) = describe_loss(known, bank, decision) {
             let what = format!(
                 "of bank {} a payment of {} that came in time at gateway {}, {} ms, {how}",
                 bank.facts.number,
@@ -40,7 +40,7 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
                 decision.arrival.gateway,
                 decision.arrival.at_ms
             );
-            found.push(broken(Invariant::NoHonestLoss, what, &[*id]));
+            found.push(violation(Invariant::NoHonestLoss, what, &[*id]));
         }
     }
     found
@@ -48,14 +48,14 @@ pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
 
 /// Describes how an owed payment went unpaid. Returns `None` if it was paid or waived, or may still
 /// be paid.
-pub(super) fn lost(
+pub(super) fn describe_loss(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
     decision: &Decision<'_>,
 ) -> Option<String> {
     let id = &decision.entry.id;
-    if bank.books.paid(id).most >= i128::from(decision.entry.header.amount)
-        || given_up(bank, decision)
+    if bank.books.paid(id).peak >= i128::from(decision.entry.header.amount)
+        || is_waived(bank, decision)
     {
         return None;
     }
@@ -69,10 +69,10 @@ pub(super) fn lost(
 
 /// Returns whether the payee refused the payment, knew of the payer's freeze, or signed a refund
 /// for it.
-fn given_up(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
+fn is_waived(bank: &Bank<'_>, decision: &Decision<'_>) -> bool {
     let Some(payee) = decision.payee() else { return false };
     let mut told = bank.intake.receipts.of(&decision.entry.id, payee);
-    told.any(|told| told.verdict != 0 || told.knew)
+    told.any(|told| told.verdict != 0 || told.knew_freeze)
         || bank.intake.decisions.values().any(|other| {
             matches!(&other.plaintext, Some(Plaintext::Refund { original, .. })
                 if *original == decision.entry.id && other.entry.header.author == payee)
@@ -88,7 +88,7 @@ fn wrong_amounts(known: &DecodedFacts<'_>) -> Vec<Broken> {
         (amount != one.amount).then(|| {
             let what =
                 format!("accepted as {} at {} ms, signed as {amount}", one.amount, one.at_ms);
-            broken(Invariant::NoHonestLoss, what, &[one.entry])
+            violation(Invariant::NoHonestLoss, what, &[one.entry])
         })
     });
     wrong.collect()

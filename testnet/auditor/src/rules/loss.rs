@@ -2,36 +2,36 @@
 //! orders a double spender's payees. Also checks the rejection codes in the specification's
 //! "Checkpoint" section.
 
-use super::broken;
 use super::exactly_once::REJECTED;
-use super::honest_loss::lost;
+use super::honest_loss::describe_loss;
+use super::violation;
 use crate::books::sum;
 use crate::facts::{Account, Answer, Transaction};
-use crate::intake::{Decision, Due, early};
+use crate::intake::{Decision, Expectation, paid_outright};
 use crate::known::DecodedFacts;
 use crate::records::{Author, PAYMENT, REFUND};
 use crate::run::{Bank, Broken, Invariant};
 
 /// Time after `claim_until` before a bank may reject an entry that it cannot decrypt, in seconds.
-const OPENING_S: u32 = 7 * 24 * 3600;
+const DECRYPTION_GRACE_S: u32 = 7 * 24 * 3600;
 
 /// Checks that a bank:
 ///
 /// - pays only payable entries, in full and to the right payee;
 /// - pays a double spender's undisputed entries, and disputed ones in arrival order while they fit;
 /// - rejects entries only for reasons that apply.
-pub(crate) fn judge(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = misdirected(bank);
     for id in &bank.intake.order {
         let decision = &bank.intake.decisions[id];
         found.extend(wrongly_paid(bank, decision));
-        found.extend(wrongly_passed_over(known, bank, decision));
+        found.extend(wrongly_unpaid(known, bank, decision));
     }
     for answer in bank.facts.answers.iter().filter(|answer| answer.last) {
         if let Some(decision) = bank.intake.decisions.get(&answer.entry)
             && let Some(what) = unfounded(bank, decision, answer)
         {
-            found.push(broken(Invariant::LossRule, what, &[answer.entry]));
+            found.push(violation(Invariant::LossRule, what, &[answer.entry]));
         }
     }
     found
@@ -45,11 +45,11 @@ fn misdirected(bank: &Bank<'_>) -> Vec<Broken> {
         let left = -sum(transaction, |account| {
             matches!(account, Account::Reserve { .. } | Account::DoubleSpendReceivable(_))
         });
-        let to_payee = sum(transaction, |account| belongs(bank, account, payee))
+        let to_payee = sum(transaction, |account| is_payee_account(bank, account, payee))
             + repaid(bank, transaction, payee);
         (left > 0 && to_payee != left).then(|| {
             let what = format!("of {left} paid {to_payee} went to the payee");
-            broken(Invariant::LossRule, what, &[id])
+            violation(Invariant::LossRule, what, &[id])
         })
     });
     found.collect()
@@ -66,7 +66,7 @@ fn repaid(bank: &Bank<'_>, transaction: &Transaction, payee: Author) -> i128 {
 
 /// Returns whether crediting `account` pays `payee`. A payee that has not enrolled is paid into the
 /// suspense account, and another bank's payee through that bank's account.
-fn belongs(bank: &Bank<'_>, account: &Account, payee: Author) -> bool {
+fn is_payee_account(bank: &Bank<'_>, account: &Account, payee: Author) -> bool {
     let holder = bank.facts.holders.iter().find(|holder| holder.author == payee);
     let customer = holder.map(|holder| holder.customer);
     match account {
@@ -81,36 +81,36 @@ fn belongs(bank: &Bank<'_>, account: &Account, payee: Author) -> bool {
 fn wrongly_paid(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<Broken> {
     let moved = decision.moved(&bank.books);
     let what = match decision.due {
-        Due::Unpaid(reason) if moved > 0 => format!("paid {moved}, but {reason}"),
-        Due::Contested if early(&bank.books.paid(&decision.entry.id)) > 0 => {
+        Expectation::Unpaid(reason) if moved > 0 => format!("paid {moved}, but {reason}"),
+        Expectation::Contested if paid_outright(&bank.books.paid(&decision.entry.id)) > 0 => {
             format!("paid {moved} out of a reserve in which less was left")
         }
-        _ if (1..i128::from(decision.worth())).contains(&moved) => {
-            format!("paid {moved} of {}, not whole", decision.worth())
+        _ if (1..i128::from(decision.payable_max())).contains(&moved) => {
+            format!("paid {moved} of {}, not whole", decision.payable_max())
         }
         _ => return None,
     };
-    Some(broken(Invariant::LossRule, what, &[decision.entry.id]))
+    Some(violation(Invariant::LossRule, what, &[decision.entry.id]))
 }
 
 /// Reports a double spender's payment that was owed but not paid outright. Invariant I2 covers
 /// other authors.
-fn wrongly_passed_over(
+fn wrongly_unpaid(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
     decision: &Decision<'_>,
 ) -> Option<Broken> {
     let header = &decision.entry.header;
-    if decision.due != Due::Paid || !bank.intake.contradicted.contains_key(&header.author) {
+    if decision.due != Expectation::Paid || !bank.intake.contradicted.contains_key(&header.author) {
         return None;
     }
     let provisional = bank.books.paid(&decision.entry.id).provisional;
-    let how = lost(known, bank, decision)
+    let how = describe_loss(known, bank, decision)
         .or_else(|| provisional.then(|| "was paid provisionally only".to_owned()))?;
     let above = bank.intake.is_above(decision.entry);
     let place = if above { "first of those that contradict" } else { "below them" };
     let what = format!("{}, {place}, {how}", header.amount);
-    Some(broken(Invariant::LossRule, what, &[decision.entry.id]))
+    Some(violation(Invariant::LossRule, what, &[decision.entry.id]))
 }
 
 /// Describes a final rejection whose stated reason does not apply. Returns `None` for any other
@@ -118,21 +118,21 @@ fn wrongly_passed_over(
 fn unfounded(bank: &Bank<'_>, decision: &Decision<'_>, answer: &Answer) -> Option<String> {
     let outcome = answer.outcome.filter(|outcome| *outcome >= REJECTED)?;
     let (grant, id) = (decision.grant?, &decision.entry.id);
-    let told = |is: &dyn Fn(&crate::intake::Told) -> bool| {
+    let told = |is: &dyn Fn(&crate::intake::ReceivedVerdict) -> bool| {
         let payee = decision.payee();
         payee.is_some_and(|payee| bank.intake.receipts.of(id, payee).any(is))
     };
     let founded = match outcome {
         // A bearer grant pays only the first claim, so its other claims may be rejected
         // immediately.
-        16 if grant.flags == 0 && decision.due == Due::Contested => {
+        16 if grant.flags == 0 && decision.due == Expectation::Contested => {
             answer.clock_s >= grant.claim_until
         }
         17 => decision.arrival.clock_s >= grant.claim_until,
-        18 => told(&|told| told.knew),
+        18 => told(&|told| told.knew_freeze),
         19 if decision.plaintext.is_some() => false,
-        19 if decision.due == Due::Unpaid("its body says nothing") => true,
-        19 => answer.clock_s >= grant.claim_until.saturating_add(OPENING_S),
+        19 if decision.due == Expectation::Unpaid("its body says nothing") => true,
+        19 => answer.clock_s >= grant.claim_until.saturating_add(DECRYPTION_GRACE_S),
         20 => decision.entry.header.kind == REFUND,
         21 => told(&|told| told.verdict != 0),
         22 => !matches!(decision.entry.header.kind, PAYMENT | REFUND),

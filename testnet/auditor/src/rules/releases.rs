@@ -1,7 +1,7 @@
 //! Checks when a bank may release a grant's reserve, following the specification's "Grant" section,
 //! the loss rule and the `close` entry kind.
 
-use super::broken;
+use super::violation;
 use crate::books::Release;
 use crate::run::{Bank, Broken, Invariant};
 
@@ -11,14 +11,14 @@ use crate::run::{Bank, Broken, Invariant};
 /// remainder must cover its unsettled payments. Bearer and double-spent grants are never released
 /// early. After a double spend, reserves stay locked until all of the author's claim periods have
 /// ended.
-pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(bank: &Bank<'_>) -> Vec<Broken> {
     let early = bank.books.releases.iter().filter_map(|release| {
         let why = too_early(bank, release)?;
         let what = format!(
             "{} of serial {} released at {}, {why}",
             release.amount, release.serial, release.clock_s
         );
-        Some(broken(Invariant::LossRule, what, &[release.author.key]))
+        Some(violation(Invariant::LossRule, what, &[release.author.key]))
     });
     early.collect()
 }
@@ -27,7 +27,7 @@ fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {
     let key = (release.author, release.serial);
     let grant = bank.intake.grants.get(&key)?;
     let found = bank.intake.contradicted.get(&release.author);
-    let mut kept = bank.intake.kept(release.author);
+    let mut kept = bank.intake.locked_grants(release.author);
     if release.clock_s >= grant.claim_until {
         let is_kept = found.is_some_and(|found| {
             found.step < release.step && grant.flags == 0 && grant.claim_until > found.clock_s

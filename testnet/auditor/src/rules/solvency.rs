@@ -1,6 +1,6 @@
 //! Checks invariant I3 (solvency), following the specification's "Grant" and "Checkpoint" sections.
 
-use super::broken;
+use super::violation;
 use crate::books::Books;
 use crate::facts::{Account, Posting};
 use crate::records::Author;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// Checks after every transaction that no reserve has paid more than its grant's limit, and that a
 /// customer's guarantee payments total no more than the largest guarantee among its grants.
-pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
+pub(crate) fn check(bank: &Bank<'_>) -> Vec<Broken> {
     let (mut books, mut found) = (Books::default(), BTreeMap::new());
     for transaction in &bank.facts.transactions {
         books.post(transaction);
@@ -34,7 +34,7 @@ pub(crate) fn judge(bank: &Bank<'_>) -> Vec<Broken> {
         }
     }
     let all = found.into_values();
-    all.map(|(what, id)| broken(Invariant::Solvency, what, &[id])).collect()
+    all.map(|(what, id)| violation(Invariant::Solvency, what, &[id])).collect()
 }
 
 /// Describes the violation if a grant's reserve has paid more than the grant's limit.

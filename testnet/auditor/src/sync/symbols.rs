@@ -29,7 +29,7 @@ pub struct Symbol {
 
 impl Symbol {
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, Refused> {
-        let (states, products) = (reader.narrow(5)?, reader.narrow(5)?);
+        let (states, products) = (reader.unsigned(5)?, reader.unsigned(5)?);
         if states >= P || products >= P {
             return Err(Refused::Canonical);
         }
@@ -55,7 +55,7 @@ impl Symbol {
 
     /// Returns (author tag, state difference) if this symbol, at index `at`, contains exactly one
     /// difference.
-    fn names(&self, at: usize) -> Option<(u64, i64)> {
+    fn single_difference(&self, at: usize) -> Option<(u64, i64)> {
         if self.states == 0 || self.products == 0 {
             return None;
         }
@@ -150,7 +150,7 @@ pub fn differences(theirs: &[Symbol], ours: &[Symbol]) -> Option<BTreeSet<(u64, 
         })
         .collect();
     let (mut found, count) = (Vec::new(), left.len());
-    while let Some((author, delta)) = (0..count).find_map(|at| left[at].names(at)) {
+    while let Some((author, delta)) = (0..count).find_map(|at| left[at].single_difference(at)) {
         if found.len() >= count {
             return None;
         }

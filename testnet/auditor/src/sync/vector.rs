@@ -74,14 +74,14 @@ pub struct Want {
 /// Reads a length-prefixed bitmap, rejecting trailing zero bytes.
 fn bitmap(reader: &mut Reader<'_>) -> Result<u64, Refused> {
     let length = usize::from(reader.u8()?);
-    let bits = reader.narrow(length)?;
+    let bits = reader.unsigned(length)?;
     let shortest = (0..8).find(|bytes| bits >> (8 * bytes) == 0).unwrap_or(8);
     if length == shortest { Ok(bits) } else { Err(Refused::Canonical) }
 }
 
 /// Reads a 5-byte author tag, which must be between 1 and P − 1.
 pub(super) fn author_tag(reader: &mut Reader<'_>) -> Result<u64, Refused> {
-    let tag = reader.narrow(5)?;
+    let tag = reader.unsigned(5)?;
     if (1..P).contains(&tag) { Ok(tag) } else { Err(Refused::Canonical) }
 }
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The items that one replica has received, in order.
 #[derive(Default)]
-pub(crate) struct Held {
+pub(crate) struct ReplicaModel {
     pub(crate) network: [u8; 32],
     items: Vec<Item>,
 }
@@ -26,12 +26,12 @@ pub(crate) fn author_of(item: &Item) -> Option<Author> {
     }
 }
 
-impl Held {
+impl ReplicaModel {
     pub(crate) fn new(network: [u8; 32]) -> Self {
         Self { network, items: Vec::new() }
     }
 
-    pub(crate) fn take(&mut self, bytes: &[u8]) {
+    pub(crate) fn add_item(&mut self, bytes: &[u8]) {
         self.items.push(Item::read(&self.network, bytes).unwrap());
     }
 

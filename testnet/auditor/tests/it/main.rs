@@ -85,7 +85,7 @@ fn name_of(refused: Refused) -> &'static str {
 }
 
 #[test]
-fn what_is_invalid_is_refused_for_its_reason() {
+fn invalid_vectors_fail_with_expected_error() {
     let network = network();
     let certificates = certificates(&network);
     let file = file("invalid.json");
@@ -123,7 +123,7 @@ fn what_is_invalid_is_refused_for_its_reason() {
 }
 
 #[test]
-fn signatures_have_the_verdict_of_the_file() {
+fn signature_checks_match_vectors() {
     let file = file("signatures.json");
     for row in rows(&file["signatures"]) {
         let holds = signatures::holds(
@@ -136,7 +136,7 @@ fn signatures_have_the_verdict_of_the_file() {
 }
 
 #[test]
-fn bodies_that_must_not_open() {
+fn invalid_body_vectors_fail_to_decrypt() {
     let network = network();
     let file = file("sealing.json");
     for row in rows(&file["refused_bodies"]) {

@@ -15,14 +15,14 @@ use hundi_auditor::facts::Facts;
 use hundi_auditor::run::{Invariant, judge};
 
 /// Returns the distinct invariants that a run violates.
-fn broken(facts: &Facts) -> Vec<Invariant> {
+fn violated_invariants(facts: &Facts) -> Vec<Invariant> {
     let mut found: Vec<Invariant> = judge(facts).unwrap().iter().map(|it| it.invariant).collect();
     found.dedup();
     found
 }
 
 #[track_caller]
-fn holds(facts: &Facts) {
+fn assert_passes(facts: &Facts) {
     let found: Vec<String> = judge(facts).unwrap().iter().map(ToString::to_string).collect();
     assert!(found.is_empty(), "{found:#?}");
 }
@@ -30,9 +30,9 @@ fn holds(facts: &Facts) {
 /// Asserts that only `invariant` is violated, and that one violation's description contains
 /// `words`.
 #[track_caller]
-fn breaks(facts: &Facts, invariant: Invariant, words: &str) {
+fn assert_violates(facts: &Facts, invariant: Invariant, words: &str) {
     let found = judge(facts).unwrap();
     let all: Vec<String> = found.iter().map(ToString::to_string).collect();
-    assert_eq!(broken(facts), [invariant], "{all:#?}");
+    assert_eq!(violated_invariants(facts), [invariant], "{all:#?}");
     assert!(found.iter().any(|it| it.what.contains(words)), "{words}: {all:#?}");
 }

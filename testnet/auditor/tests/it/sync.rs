@@ -1,6 +1,6 @@
 //! Tests the auditor's sync message parser and set reconciliation against the session test vectors.
 
-use super::held::{Held, author_of};
+use super::held::{ReplicaModel, author_of};
 use super::{array, bytes, file, network, rows};
 use hundi_auditor::records::{Author, Item, Record};
 use hundi_auditor::sync::symbols::{
@@ -41,7 +41,7 @@ fn little_endian(value: &Value) -> u64 {
 }
 
 #[test]
-fn sums_digests_tags_and_positions() {
+fn digests_tags_and_positions_match_vectors() {
     let (network, file) = (network(), file("digests.json"));
     for row in rows(&file["accumulators"]) {
         let elements: Vec<[u8; 32]> = rows(&row["elements"]).iter().map(array).collect();
@@ -73,7 +73,7 @@ fn sums_digests_tags_and_positions() {
 }
 
 #[test]
-fn symbols_tell_what_differs() {
+fn symbols_decode_to_expected_differences() {
     let file = file("symbols.json");
     for row in rows(&file["places"]) {
         let author = little_endian(&row["author"]);
@@ -117,7 +117,7 @@ fn symbols_tell_what_differs() {
 /// Checks the first session's fingerprints, symbols and decoded differences against the replica
 /// contents in `digests.json`.
 #[test]
-fn the_first_session_says_what_its_replicas_hold() {
+fn first_session_matches_replica_vectors() {
     let (sync, digests) = (file("sync.json"), file("digests.json"));
     let (session, replicas) = (&sync["sessions"][0], rows(&digests["replicas"]));
     let link = array(&session["handshake_hash"]);
@@ -175,10 +175,10 @@ fn message(line: &Value) -> Message {
 
 /// Replays a session, calling `see` with each message's index, sender, content, and both sides'
 /// state at the time of sending.
-fn walk(session: &Value, mut see: impl FnMut(usize, usize, &Message, &[Held; 2])) {
+fn walk(session: &Value, mut see: impl FnMut(usize, usize, &Message, &[ReplicaModel; 2])) {
     let mut held = SIDES.map(|(side, _)| {
-        let mut held = Held::new(network().id);
-        rows(&session[side]["items"]).iter().for_each(|item| held.take(&bytes(item)));
+        let mut held = ReplicaModel::new(network().id);
+        rows(&session[side]["items"]).iter().for_each(|item| held.add_item(&bytes(item)));
         held
     });
     let lost: Vec<usize> = serde_json::from_value(session["lost"].clone()).unwrap();
@@ -189,7 +189,7 @@ fn walk(session: &Value, mut see: impl FnMut(usize, usize, &Message, &[Held; 2])
         if let Message::Item(item) = said
             && !lost.contains(&at)
         {
-            held[1 - from].take(&item);
+            held[1 - from].add_item(&item);
         }
     }
 }
@@ -225,7 +225,7 @@ fn turns_alternate_and_sessions_end() {
 /// In sessions with only certificates, grants and entries, every fingerprint, symbol, sketch and
 /// range sum can be recomputed from the sender's items.
 #[test]
-fn values_follow_from_items() {
+fn message_values_match_sender_items() {
     let (mut plain, mut seen) = (0, BTreeSet::new());
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);
@@ -249,7 +249,7 @@ fn check_values(
     link: &[u8; 32],
     side: Purpose,
     message: &Message,
-    held: &Held,
+    held: &ReplicaModel,
 ) -> Option<&'static str> {
     match message {
         Message::Finished(value) => {
@@ -299,7 +299,7 @@ fn check_values(
 
 /// Each state vector in a `have` message must match the items that its sender holds.
 #[test]
-fn vectors_say_what_their_side_holds() {
+fn state_vectors_match_sender_items() {
     let (mut known, mut unknown, mut tags) = (0, 0, 0);
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);
@@ -324,12 +324,12 @@ fn vectors_say_what_their_side_holds() {
 }
 
 /// Finds the author whose short id on this link is `tag`.
-fn author(link: &[u8; 32], held: &Held, tag: u64) -> Option<Author> {
+fn author(link: &[u8; 32], held: &ReplicaModel, tag: u64) -> Option<Author> {
     held.authors().into_iter().find(|author| author_tag(link, &author.to_bytes()) == tag)
 }
 
 /// Asserts that a state vector matches the replica, and returns the number of entry tags checked.
-fn check_vector(link: &[u8; 32], held: &Held, author: Author, vector: &Vector) -> usize {
+fn check_vector(link: &[u8; 32], held: &ReplicaModel, author: Author, vector: &Vector) -> usize {
     let said = vector.held.as_ref().unwrap();
     let grants = held.grants(author);
     let ids: Vec<[u8; 32]> = grants.values().copied().collect();
@@ -360,7 +360,7 @@ fn check_vector(link: &[u8; 32], held: &Held, author: Author, vector: &Vector) -
 
 /// Every requested item must appear in the peer's state vector and arrive in the peer's next turn.
 #[test]
-fn what_is_wanted_comes() {
+fn requested_items_arrive_in_next_turn() {
     let mut wanted = 0;
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);
@@ -430,7 +430,7 @@ fn check_want(want: &Want, vector: &Vector, items: &[&Item]) {
 /// Each turn must send certificates first, then freezes and proofs with their grants, then the
 /// rest. An author's entries follow its grants and checkpoint.
 #[test]
-fn items_go_in_order() {
+fn items_are_sent_in_dependency_order() {
     let network = network().id;
     let mut evidence = 0;
     for session in rows(&file("sync.json")["sessions"]) {
@@ -478,7 +478,7 @@ fn check_order(turn: &[Item]) -> usize {
 }
 
 #[test]
-fn messages_are_taken_and_refused() {
+fn only_well_formed_messages_decode() {
     let file = file("sync.json");
     for row in rows(&file["taken"]) {
         assert!(Message::read(&bytes(&row["bytes"])).is_ok(), "{}", row["name"]);

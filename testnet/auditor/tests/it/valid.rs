@@ -8,7 +8,7 @@ use hundi_auditor::{contradiction, sealing, signatures};
 use serde_json::json;
 
 #[test]
-fn network_definitions() {
+fn network_definitions_match_vectors() {
     let row = file("network.json");
     let network = network();
     assert_eq!(network.id, array(&row["id"]));
@@ -18,7 +18,7 @@ fn network_definitions() {
 }
 
 #[test]
-fn records_read_as_the_file_says_and_verify() {
+fn record_vectors_decode_and_verify() {
     let network = network();
     let certificates = certificates(&network);
     let file = file("records.json");
@@ -51,7 +51,7 @@ fn headers_contradict_in_either_order() {
 }
 
 #[test]
-fn hashes() {
+fn hashes_match_vectors() {
     let (network, file) = (network(), file("hashes.json"));
     for row in rows(&file["checkpoint_tags"]) {
         let tag = checkpoint_tag(&array(&row["salt"]), &array(&row["hash"]));
@@ -67,7 +67,7 @@ fn hashes() {
 }
 
 #[test]
-fn checkpoints_name_entries() {
+fn checkpoint_lists_expected_entry_outcomes() {
     let network = network();
     let file = file("records.json");
     let items: Vec<Item> = rows(&file)
@@ -94,7 +94,7 @@ fn checkpoints_name_entries() {
 }
 
 #[test]
-fn sealed_bodies_and_receipts_open() {
+fn body_and_receipt_vectors_decrypt() {
     let (network, file) = (network(), file("sealing.json"));
     let agree = |secret: &str, public: &str| {
         sealing::agree(&sealing_secret(secret), &sealing_public(public)).unwrap()

@@ -2,7 +2,7 @@
 //! that cover every message type.
 
 use crate::replica::Node;
-use crate::session::MEETING;
+use crate::session::PAIR_MODE;
 use crate::symbols::EXTREME_TAGS;
 use crate::world;
 use hundi_ledger::replica::Shelf;
@@ -11,13 +11,13 @@ use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
 pub(super) fn sessions() -> Vec<Vec<u8>> {
     let full = world::full_node();
     let empty = Node::new(world::world());
-    let heard = [(full, &empty), (&empty, full)].map(|(one, other)| heard(one, other));
-    heard.into_iter().flatten().chain(meetings()).collect()
+    let heard = [(full, &empty), (&empty, full)].map(|(one, other)| transcripts(one, other));
+    heard.into_iter().flatten().chain(pair_inputs()).collect()
 }
 
 /// Runs a sync session, and returns the messages that each node received, after a byte that
 /// identifies its side.
-fn heard(one: &Node, other: &Node) -> [Vec<u8>; 2] {
+fn transcripts(one: &Node, other: &Node) -> [Vec<u8>; 2] {
     let nodes = [one, other];
     let config = || Config { others_items_max: 100, ..Config::default() };
     let (first, outs) = Session::open(true, &[7; 32], &one.replica, &one.shelf, config());
@@ -56,9 +56,9 @@ const SOME: u64 = 0x0f0f_5a5a_3c3c_9999;
 
 /// Returns two-replica inputs. Each has flags, filler authors and scopes, two pool masks, and a
 /// list of alterations (messages to skip, operation, arguments).
-fn meetings() -> Vec<Vec<u8>> {
+fn pair_inputs() -> Vec<Vec<u8>> {
     let seed = |flags: u8, crowd: u8, pools: [u64; 2], changes: &[u8]| {
-        let mut bytes = vec![MEETING | flags, crowd];
+        let mut bytes = vec![PAIR_MODE | flags, crowd];
         pools.iter().for_each(|pool| bytes.extend(pool.to_le_bytes()));
         bytes.extend(changes);
         bytes

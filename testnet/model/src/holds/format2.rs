@@ -90,7 +90,7 @@ const ORDINARY: [Input; 6] =
 
 impl Attempt {
     fn is_empty(&self) -> bool {
-        self.is_passed || !self.shares.iter().any(|it| it.is_in())
+        self.is_paid_out || !self.shares.iter().any(|it| it.is_in())
     }
 
     fn is_collected(&self) -> bool {
@@ -98,11 +98,11 @@ impl Attempt {
     }
 
     fn has_paid_out(&self) -> bool {
-        self.is_passed || self.shares.contains(&Share::Returned)
+        self.is_paid_out || self.shares.contains(&Share::Returned)
     }
 
     fn return_shares(&mut self) {
-        if !self.is_passed {
+        if !self.is_paid_out {
             self.shares = self.shares.map(|it| if it.is_in() { Share::Returned } else { it });
         }
     }
@@ -110,7 +110,7 @@ impl Attempt {
 
 impl State {
     fn postings(&self) -> [([Share; 2], bool); 2] {
-        self.world.attempts.map(|it| (it.shares, it.is_passed))
+        self.world.attempts.map(|it| (it.shares, it.is_paid_out))
     }
 
     fn is_frozen(&self, at: usize) -> bool {
@@ -135,7 +135,7 @@ impl JournalHolds {
                 if is_unused && !is_paid && !last.holds.contains(&Hold::Open) =>
             {
                 // An unfunded attempt whose terms were lost left no trace, so its number is reused.
-                attempt.was_told = false;
+                attempt.refusal_confirmed = false;
                 false
             }
             (Input::Fund(payer), Hold::Open) if !attempt.is_late => {
@@ -147,7 +147,7 @@ impl JournalHolds {
                 return next;
             }
             (Input::Void, Hold::Open) => {
-                attempt.was_told = true;
+                attempt.refusal_confirmed = true;
                 true
             }
             (Input::Tick, Hold::Open) if !self.has(Bug::NeverExpires) => false,
@@ -169,7 +169,7 @@ impl JournalHolds {
             _ => return next,
         };
         // Paying out, ending the hold and returning shares are one atomic decision.
-        attempt.is_passed |=
+        attempt.is_paid_out |=
             !is_over && attempt.is_collected() && (!is_paid || self.has(Bug::SumOfAttempt));
         *hold = if is_over || attempt.is_collected() || attempt.is_late {
             attempt.return_shares();
@@ -238,13 +238,13 @@ impl Model for JournalHolds {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always(ONCE, |_, state: &State| {
-                !state.world.attempts.iter().all(|it| it.is_passed)
+                !state.world.attempts.iter().all(|it| it.is_paid_out)
             }),
             Property::always(WHOLE, |_, state: &State| {
-                state.world.attempts.iter().all(|it| !it.is_passed || it.is_collected())
+                state.world.attempts.iter().all(|it| !it.is_paid_out || it.is_collected())
             }),
             Property::always(STANDS, |_, state: &State| {
-                !state.world.attempts.iter().any(|it| it.was_told && it.is_passed)
+                !state.world.attempts.iter().any(|it| it.refusal_confirmed && it.is_paid_out)
             }),
             Property::always(CONSISTENT, |_, state: &State| {
                 state.holds.iter().zip(&state.world.attempts).all(|(hold, attempt)| match hold {
@@ -274,10 +274,10 @@ impl Model for JournalHolds {
             Property::sometimes(
                 "a hold pays after the register has lost its terms",
                 |model: &Self, state: &State| {
-                    let Attempt { terms, is_passed, .. } = state.world.attempts[0];
+                    let Attempt { terms, is_paid_out, .. } = state.world.attempts[0];
                     terms == Terms::Lost
                         && !is_passed
-                        && model.decide(state, 0, Input::Fund(0)).world.attempts[0].is_passed
+                        && model.decide(state, 0, Input::Fund(0)).world.attempts[0].is_paid_out
                 },
             ),
             Property::sometimes("money is frozen after its deadline", |_, state: &State| {

@@ -27,7 +27,7 @@ const BREAKS: [(Bug, &str); 14] = [
 
 #[test]
 #[ignore = "long: the model with each bug"]
-fn every_bug_breaks_its_law_and_a_run_shows_it() {
+fn every_bug_has_invariant_counterexample() {
     for (bug, law) in BREAKS {
         let wanted = HasDiscoveries::AllOf(BTreeSet::from([law]));
         let checker = Bank { bug: Some(bug) }.checker().finish_when(wanted).spawn_bfs().join();
@@ -40,7 +40,7 @@ fn every_bug_breaks_its_law_and_a_run_shows_it() {
 }
 
 #[test]
-fn every_bug_and_every_law_is_in_the_table() {
+fn table_covers_every_bug_and_invariant() {
     let bugs: BTreeSet<Bug> = BREAKS.iter().map(|(bug, _)| *bug).collect();
     assert_eq!(bugs, BTreeSet::from(Bug::ALL));
     let broken: BTreeSet<&str> = BREAKS.iter().map(|(_, law)| *law).collect();

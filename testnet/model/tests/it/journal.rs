@@ -22,14 +22,14 @@ const DRAWS: u8 = 8;
 
 /// The journal state that is compared between the model and the real bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Seen {
+struct Snapshot {
     entries: Vec<(Standing, i8)>,
     balances: Vec<i8>,
     cases: Vec<(Case, Option<i8>)>,
     grants: Vec<(bool, i8)>,
 }
 
-fn seen_in_model(book: &Book) -> Seen {
+fn model_snapshot(book: &Book) -> Snapshot {
     let settled = |author: Author| author.entries().map(|entry| book.moved(entry)).sum();
     let standing = |entry| match book.standing(entry) {
         Standing::Provisional { from_guarantee, .. } => {
@@ -37,7 +37,7 @@ fn seen_in_model(book: &Book) -> Seen {
         }
         other => other,
     };
-    Seen {
+    Snapshot {
         entries: Entry::ALL.map(|entry| (standing(entry), book.moved(entry))).to_vec(),
         balances: accounts().map(|(currency, account)| book.balance(currency, account)).collect(),
         cases: Author::ALL.map(|author| (book.case(author), book.lowest(author))).to_vec(),
@@ -45,9 +45,9 @@ fn seen_in_model(book: &Book) -> Seen {
     }
 }
 
-fn seen_in_journal(stage: &Stage, bank: &Bank) -> Seen {
+fn journal_snapshot(stage: &Stage, bank: &Bank) -> Snapshot {
     let entry = |entry| (stage.standing(bank, entry), stage.moved(bank, entry));
-    Seen {
+    Snapshot {
         entries: Entry::ALL.map(entry).to_vec(),
         balances: accounts().map(|(of, account)| stage.balance(bank, of, account)).collect(),
         cases: Author::ALL.map(|author| stage.case(bank, author)).to_vec(),
@@ -61,7 +61,7 @@ fn accounts() -> impl Iterator<Item = (Author, Account)> {
 
 /// Statistics of a state space traversal.
 #[derive(Debug, Default)]
-struct Walked {
+struct WalkStatistics {
     books: usize,
     decisions: u32,
     draws: u32,
@@ -75,8 +75,8 @@ struct Walk {
 
 impl Walk {
     /// Explores every journal state reachable from the initial one. Fails at the first difference.
-    fn everywhere(&self) -> Result<Walked, String> {
-        let mut walked = Walked::default();
+    fn explore(&self) -> Result<WalkStatistics, String> {
+        let mut walked = WalkStatistics::default();
         let mut known = HashSet::from([Book::funded()]);
         let mut next = vec![(Book::funded(), self.stage.bank())];
         while let Some((book, bank)) = next.pop() {
@@ -127,8 +127,8 @@ impl Walk {
         for entropy in 0..if expected.len() > 1 { DRAWS } else { 1 } {
             let mut bank = bank.clone();
             self.ask(book, &mut bank, late, entropy, request, &expected[0])?;
-            let seen = seen_in_journal(&self.stage, &bank);
-            let after = expected.iter().find(|after| seen_in_model(after) == seen);
+            let seen = journal_snapshot(&self.stage, &bank);
+            let after = expected.iter().find(|after| model_snapshot(after) == seen);
             let after = after.ok_or_else(|| {
                 format!("{request:?}, late: {late}, in {book:?}: {seen:?}, expected {expected:?}")
             })?;
@@ -198,8 +198,8 @@ fn outcome_of(standing: Standing) -> Option<Outcome> {
 }
 
 #[test]
-fn the_real_journal_decides_as_the_model_does_in_every_book() {
-    let walked = Walk { stage: Stage::new(), bug: None }.everywhere().unwrap();
+fn real_journal_matches_model_in_every_state() {
+    let walked = Walk { stage: Stage::new(), bug: None }.explore().unwrap();
     println!("{walked:?}");
     assert!(walked.draws > 0, "the order drawn has decided who is paid");
 }
@@ -208,7 +208,7 @@ fn the_real_journal_decides_as_the_model_does_in_every_book() {
 /// written.
 #[test]
 #[ignore = "long: many books"]
-fn a_model_with_another_rule_disagrees_with_the_real_journal() {
+fn buggy_model_differs_from_real_journal() {
     for bug in [
         Bug::ForgetsVerdicts,
         Bug::DrawsBeforeClaimsEnd,
@@ -218,7 +218,7 @@ fn a_model_with_another_rule_disagrees_with_the_real_journal() {
         Bug::LeavesWhoWaits,
         Bug::TrustsItsOwnClock,
     ] {
-        let walked = Walk { stage: Stage::new(), bug: Some(bug) }.everywhere();
+        let walked = Walk { stage: Stage::new(), bug: Some(bug) }.explore();
         assert!(walked.is_err(), "{bug:?} makes no difference");
     }
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-fn holds<M>(model: M)
+fn assert_all_properties<M>(model: M)
 where
     M: Model + Send + Sync + 'static,
     M::State: Hash + Debug + Clone + PartialEq + Send + Sync,
@@ -22,7 +22,7 @@ where
     checker.assert_properties();
 }
 
-fn breaks<M>(model: M, law: &'static str)
+fn assert_violates<M>(model: M, law: &'static str)
 where
     M: Model + Send + Sync + 'static,
     M::State: Hash + Debug + Clone + PartialEq + Send + Sync,
@@ -36,32 +36,32 @@ where
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn a_limit_goes_on_in_every_state() {
-    holds(Limits::default());
+fn renewal_invariants_hold_in_every_state() {
+    assert_all_properties(Limits::default());
 }
 
 #[test]
-fn every_bug_in_renewals_breaks_its_law() {
-    breaks(Limits { bug: Some(limits::Bug::EndsEarly) }, limits::COVERED);
-    breaks(Limits { bug: Some(limits::Bug::WritesWhatWasOvertaken) }, limits::BOUNDED);
-    breaks(Limits { bug: Some(limits::Bug::NeverEnds) }, limits::GOES_ON);
+fn every_renewal_bug_violates_its_invariant() {
+    assert_violates(Limits { bug: Some(limits::Bug::EndsEarly) }, limits::COVERED);
+    assert_violates(Limits { bug: Some(limits::Bug::WritesWhatWasOvertaken) }, limits::BOUNDED);
+    assert_violates(Limits { bug: Some(limits::Bug::NeverEnds) }, limits::GOES_ON);
 }
 
 #[test]
 #[ignore = "long: weeks of renewals"]
-fn renewed_daily_then_a_market_that_heard_nothing() {
-    holds(Market::default());
+fn isolated_market_accepts_at_most_one_limit() {
+    assert_all_properties(Market::default());
     for bug in
         [market::Bug::HidesTheEnd, market::Bug::ForgetsWhatItHolds, market::Bug::TakesOldNews]
     {
-        breaks(Market { bug: Some(bug) }, market::ONE_LIMIT);
+        assert_violates(Market { bug: Some(bug) }, market::ONE_LIMIT);
     }
 }
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn held_shares_are_passed_on_or_returned_once_in_every_state() {
-    holds(Holds::default());
+fn escrowed_shares_are_paid_or_returned_once() {
+    assert_all_properties(Holds::default());
     for (bug, law) in [
         (holds::Bug::OnePotForAll, holds::WHOLE),
         (holds::Bug::SumOfAttempt, holds::ONCE),
@@ -69,14 +69,14 @@ fn held_shares_are_passed_on_or_returned_once_in_every_state() {
         (holds::Bug::NeverExpires, holds::EMPTIED),
         (holds::Bug::ReturnsWithoutTerms, holds::FROZEN),
     ] {
-        breaks(Holds { bug: Some(bug) }, law);
+        assert_violates(Holds { bug: Some(bug) }, law);
     }
 }
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn holds_in_the_journal_keep_their_laws_through_any_upgrade() {
-    holds(JournalHolds::default());
+fn escrow_invariants_survive_journal_format_upgrade() {
+    assert_all_properties(JournalHolds::default());
     for (bug, law) in [
         (format2::Bug::SumOfAttempt, holds::ONCE),
         (format2::Bug::AdoptsTwice, holds::STANDS),
@@ -86,14 +86,14 @@ fn holds_in_the_journal_keep_their_laws_through_any_upgrade() {
         (format2::Bug::NeverExpires, format2::COMPLETES),
         (format2::Bug::ExpiresWithoutTerms, holds::FROZEN),
     ] {
-        breaks(JournalHolds { bug: Some(bug) }, law);
+        assert_violates(JournalHolds { bug: Some(bug) }, law);
     }
 }
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn villages_converge_and_alerts_cross_in_every_state() {
-    holds(Villages::default());
+fn villages_converge_and_alerts_reach_all_nodes() {
+    assert_all_properties(Villages::default());
     for (bug, law) in [
         (villages::Bug::ReconcilesGuests, villages::EXPIRES),
         (villages::Bug::IgnoresGuestEntries, villages::CONVERGES),
@@ -101,6 +101,6 @@ fn villages_converge_and_alerts_cross_in_every_state() {
         (villages::Bug::PayerOptsOut, villages::CARRIED),
         (villages::Bug::LocalAlerts, villages::ALERTS),
     ] {
-        breaks(Villages::with(bug), law);
+        assert_violates(Villages::with(bug), law);
     }
 }

@@ -104,13 +104,13 @@ impl Stage {
     pub fn bank(&self) -> Bank {
         let profile = Profile { guarantee_per_payee_percent: 100 };
         let mut bank = Bank::new(self.network.clone(), BANK, profile).unwrap();
-        for input in self.beginning() {
+        for input in self.setup_inputs() {
             let _ = self.handle(&mut bank, false, 0, input).unwrap();
         }
         bank
     }
 
-    fn beginning(&self) -> Vec<Input> {
+    fn setup_inputs(&self) -> Vec<Input> {
         let mut inputs = secrets().founding(&self.network.id()).to_vec();
         let payees = [Payee::First, Payee::Second];
         let payees = payees

@@ -10,7 +10,7 @@ const STATES: usize = 1_288_319;
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn every_law_holds_in_every_reachable_state_and_every_case_is_reached() {
+fn settlement_properties_hold_in_exhaustive_search() {
     let began = Instant::now();
     let checker = Bank::default().checker().spawn_bfs().join();
     println!(

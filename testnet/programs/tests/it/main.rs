@@ -9,20 +9,20 @@ use std::process::Command;
 // Keep this as a single test: a process spawned by another thread while a stub is being written
 // would keep the stub from executing.
 #[test]
-fn the_judge_that_knows_a_command_gets_all_of_it_and_answers_for_it() {
+fn launcher_forwards_arguments_and_exit_status() {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
     let _old = fs::remove_dir_all(&dir);
     fs::create_dir_all(&dir).unwrap();
     fs::copy(env!("CARGO_BIN_EXE_hundi-testnet"), dir.join("hundi-testnet")).unwrap();
     // Run the launcher as a user would, outside Cargo.
-    let typed = |arguments: &[&str]| {
+    let launch = |arguments: &[&str]| {
         let mut command = Command::new(dir.join("hundi-testnet"));
         let output = command.args(arguments).env_remove("CARGO").output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();
         (output.status.code(), text(output.stdout), text(output.stderr))
     };
 
-    let (status, _, said) = typed(&["demo"]);
+    let (status, _, said) = launch(&["demo"]);
     assert_eq!(status, Some(3));
     assert!(said.contains("hundi-town is missing: build it with `cargo build"), "{said}");
 
@@ -31,12 +31,12 @@ fn the_judge_that_knows_a_command_gets_all_of_it_and_answers_for_it() {
         fs::write(&program, "#!/bin/sh\necho \"${0##*/}\" $# \"$@\"\nexit 7\n").unwrap();
         fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
     }
-    let said = |arguments: &[&str], text: &str| {
-        assert_eq!(typed(arguments), (Some(7), format!("{text}\n"), String::new()));
+    let assert_prints = |arguments: &[&str], text: &str| {
+        assert_eq!(launch(arguments), (Some(7), format!("{text}\n"), String::new()));
     };
-    said(&["try", "--no-browser"], "hundi-town 2 try --no-browser");
-    said(&["sim", "--scenario", "a b"], "hundi-judges 3 sim --scenario a b");
+    assert_prints(&["try", "--no-browser"], "hundi-town 2 try --no-browser");
+    assert_prints(&["sim", "--scenario", "a b"], "hundi-judges 3 sim --scenario a b");
     // Help goes to `hundi-judges`, which lists every command.
-    said(&["--help"], "hundi-judges 1 --help");
-    said(&[], "hundi-judges 0");
+    assert_prints(&["--help"], "hundi-judges 1 --help");
+    assert_prints(&[], "hundi-judges 0");
 }

@@ -1,7 +1,7 @@
 //! Simulates many phones in one process. Each has a web wallet's engine, its own WebSocket and an
 //! in-memory store.
 
-use super::small;
+use super::small_buffers;
 use crate::bench::counter::seed;
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, bail};
@@ -26,7 +26,7 @@ use tokio::task::JoinSet;
 use tokio_tungstenite::tungstenite::{self, Message};
 
 /// Maximum number of phones that are connecting at the same time.
-const COMING: usize = 100;
+const CONNECTING_MAX: usize = 100;
 /// Interval between checks for due timers.
 const TICK: Duration = Duration::from_millis(100);
 
@@ -35,7 +35,7 @@ struct Phone {
     store: BTreeMap<Key, Vec<u8>>,
     wake_ms: u64,
     /// Whether the phone has completed its first sync session.
-    is_met: bool,
+    has_synced: bool,
 }
 
 /// The simulated phones, keyed by link. The n-th phone to connect uses the n-th customer's keys.
@@ -46,7 +46,7 @@ pub(super) struct Phones {
     events: Events,
     sockets: JoinSet<()>,
     all: BTreeMap<link::LinkId, Phone>,
-    met: usize,
+    synced: usize,
     calls: u64,
     ticked: Instant,
     /// ID of the latest payment that any phone was notified of.
@@ -74,7 +74,7 @@ impl Phones {
             events,
             sockets,
             all,
-            met: 0,
+            synced: 0,
             calls: 0,
             ticked,
             paid: None,
@@ -87,11 +87,11 @@ impl Phones {
 
     /// Connects more phones, until `count` have synced with the gateway.
     pub(super) async fn connect(&mut self, count: usize) -> Result<()> {
-        for number in self.met..count {
-            self.serve_until(|it| number < it.met + COMING).await?;
+        for number in self.synced..count {
+            self.run_until(|it| number < it.synced + CONNECTING_MAX).await?;
             let url = format!("ws://{}/v1/link", self.people);
             let (socket, _) =
-                tokio_tungstenite::connect_async_with_config(url, small(), true).await?;
+                tokio_tungstenite::connect_async_with_config(url, small_buffers(), true).await?;
             let frames = socket.take_while(|it| ready(it.is_ok()));
             let frames = frames.filter_map(|it| {
                 ready(it.ok().filter(Message::is_binary).map(|it| it.into_data().to_vec()))
@@ -101,7 +101,7 @@ impl Phones {
             let links = self.links.clone();
             self.sockets.spawn(async move { links.carry(Box::pin(frames), true).await });
         }
-        self.serve_until(|it| it.met == count).await
+        self.run_until(|it| it.synced == count).await
     }
 
     /// Submits a payment to the first phone over the last phone's link. Returns the time until the
@@ -109,17 +109,17 @@ impl Phones {
     pub(super) async fn pay_first(&mut self, made: Made) -> Result<Duration> {
         let (begun, last) = (Instant::now(), *self.all.keys().last().context("nobody is there")?);
         self.links.send(last, [&[TAG_ITEM], &made.item[..]].concat()).await?;
-        self.serve_until(|it| it.paid == Some(made.id)).await?;
+        self.run_until(|it| it.paid == Some(made.id)).await?;
         Ok(begun.elapsed())
     }
 
     /// Runs the phones' event loop until `holds` returns true.
-    pub(super) async fn serve_until(&mut self, holds: impl Fn(&Self) -> bool) -> Result<()> {
+    pub(super) async fn run_until(&mut self, holds: impl Fn(&Self) -> bool) -> Result<()> {
         let begun = Instant::now();
         while !holds(self) {
             match tokio::time::timeout(TICK, self.events.next()).await.ok().flatten() {
                 Some(LinkEvent::Up(info)) => {
-                    self.all.insert(info.link, self.phone()?);
+                    self.all.insert(info.link, self.next_phone()?);
                     let (handshake_hash, kind) = (info.handshake_hash.0, LinkKind::Mesh);
                     self.handle(
                         info.link,
@@ -150,7 +150,7 @@ impl Phones {
     }
 
     /// Creates the next customer's phone.
-    fn phone(&self) -> Result<Phone> {
+    fn next_phone(&self) -> Result<Phone> {
         let seed = seed(self.all.len());
         let (signing, sealing) = (SecretKey::from_seed(&seed), SealingSecret::from_bytes(&seed));
         let keys =
@@ -164,7 +164,7 @@ impl Phones {
             Vec::new(),
             &mut Verifier::default(),
         )?;
-        Ok(Phone { engine, store: BTreeMap::new(), wake_ms: u64::MAX, is_met: false })
+        Ok(Phone { engine, store: BTreeMap::new(), wake_ms: u64::MAX, has_synced: false })
     }
 
     fn handle(&mut self, link: link::LinkId, input: Input) -> Result<()> {
@@ -197,7 +197,7 @@ impl Phones {
                     item.into_iter().try_for_each(|item| self.links.try_send(link, item))?;
                 }
                 Output::Event { event: Event::Synced { .. }, .. } => {
-                    self.met += usize::from(!std::mem::replace(&mut phone.is_met, true));
+                    self.synced += usize::from(!std::mem::replace(&mut phone.has_synced, true));
                 }
                 Output::Event { event: Event::PaymentChanged { id, .. }, .. } => {
                     self.paid = Some(id)

@@ -26,7 +26,7 @@ pub(super) struct Device {
 }
 
 /// Time and memory used to open a device.
-pub(super) struct Opened {
+pub(super) struct OpenCost {
     /// Time until the store was open, in milliseconds.
     pub(super) store_ms: u64,
     /// Time until the engine was ready, in milliseconds.
@@ -40,7 +40,7 @@ pub(super) struct Opened {
 }
 
 /// CPU time used to publish a batch of items.
-pub(super) struct Work {
+pub(super) struct PublishCost {
     /// Time in the engine and the in-memory write overlay, in nanoseconds.
     pub(super) applied_ns: u64,
     /// Time to commit the batch to disk, in nanoseconds.
@@ -48,7 +48,7 @@ pub(super) struct Work {
 }
 
 /// Heap memory freed by closing a device.
-pub(super) struct Closed {
+pub(super) struct FreedMemory {
     /// Bytes freed by dropping the engine.
     pub(super) engine_bytes: u64,
     /// Bytes freed by dropping the store.
@@ -57,7 +57,7 @@ pub(super) struct Closed {
 
 impl Device {
     /// Opens the store in `dir` and loads a relay engine (one without keys) from it.
-    pub(super) fn open(dir: &Path, signer: &Signer) -> Result<(Self, Opened)> {
+    pub(super) fn open(dir: &Path, signer: &Signer) -> Result<(Self, OpenCost)> {
         PeakAlloc.reset_peak_usage();
         let before = PeakAlloc.current_usage();
         let (started, cpu) = (Instant::now(), process_ms());
@@ -72,7 +72,7 @@ impl Device {
         let store = Arc::new(store);
         let network = signer.network().clone();
         let engine = open_engine(Config::default(), network, None, &store, true)?;
-        let opened = Opened {
+        let opened = OpenCost {
             store_ms,
             open_ms: elapsed_ms(),
             cpu_ms: process_ms().saturating_sub(cpu),
@@ -84,8 +84,8 @@ impl Device {
     }
 
     /// Publishes items to the engine and persists its writes. Fails unless every item is new.
-    pub(super) fn publish(&mut self, items: Vec<Vec<u8>>) -> Result<Work> {
-        let mut work = Work { applied_ns: 0, stored_ns: 0 };
+    pub(super) fn publish(&mut self, items: Vec<Vec<u8>>) -> Result<PublishCost> {
+        let mut work = PublishCost { applied_ns: 0, stored_ns: 0 };
         let from = thread_ns();
         self.engine.foresee([2; 32], items.iter().map(Vec::as_slice), &self.shelf);
         let input = Input::Command { id: 1, command: Command::Publish(ask::Publish { items }) };
@@ -130,7 +130,7 @@ impl Device {
     }
 
     /// Drops the engine and the store, and returns the memory that each freed.
-    pub(super) fn close(self) -> Closed {
+    pub(super) fn close(self) -> FreedMemory {
         let Self { engine, shelf, store } = self;
         let held = |thing: &mut dyn FnMut()| {
             let before = PeakAlloc.current_usage();
@@ -140,7 +140,7 @@ impl Device {
         let (mut engine, mut store) = (Some(engine), Some((shelf, store)));
         let engine_bytes = held(&mut || drop(engine.take()));
         let store_bytes = held(&mut || drop(store.take()));
-        Closed { engine_bytes, store_bytes }
+        FreedMemory { engine_bytes, store_bytes }
     }
 }
 

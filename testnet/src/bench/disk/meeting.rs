@@ -15,7 +15,7 @@ use std::sync::Arc;
 const HANDSHAKE: [u8; 32] = [5; 32];
 
 /// Result of syncing the two copies.
-pub(super) struct Met {
+pub(super) struct SyncStats {
     /// Bytes sent in both directions.
     pub(super) bytes: u64,
     /// Peak memory of either session, in bytes.
@@ -30,7 +30,7 @@ struct Side {
 }
 
 impl Side {
-    fn take(&mut self, bytes: &[u8]) -> Result<()> {
+    fn apply_item(&mut self, bytes: &[u8]) -> Result<()> {
         let item = Item::decode(&self.replica.network(), bytes)?;
         let item = self.replica.trust().verify(item)?;
         let applied = self.replica.apply(item, &self.shelf);
@@ -44,14 +44,14 @@ impl Side {
 }
 
 /// Clones the device's replica twice, splits the `fresh` items between the copies, and syncs them.
-pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
+pub(super) fn sync_copies(device: &Device, fresh: &[Vec<u8>]) -> Result<SyncStats> {
     let mut sides = [(); 2].map(|()| {
         let mut replica = device.engine().replica().clone();
         replica.evict(0);
         Side { replica, shelf: Overlay::new(Arc::clone(device.store())) }
     });
     for (at, item) in fresh.iter().enumerate() {
-        sides[at % 2].take(item)?;
+        sides[at % 2].apply_item(item)?;
     }
     let mut meter = Meter::default();
     let mut on_link = VecDeque::new();
@@ -60,13 +60,13 @@ pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
     let mut open = |side: usize| {
         let Side { replica, shelf } = &sides[side];
         let work = || Session::open(side == 0, &HANDSHAKE, replica, shelf, config());
-        meter.run(side, work, |(_, outs)| bytes_of(outs))
+        meter.run(side, work, |(_, outs)| heap_bytes(outs))
     };
     let ((first, opening), (second, nothing)) = (open(0), open(1));
     let mut sessions = [first, second];
-    let mut said = vec![(0, opening), (1, nothing)];
+    let mut outputs = vec![(0, opening), (1, nothing)];
     loop {
-        for (side, outs) in said.drain(..) {
+        for (side, outs) in outputs.drain(..) {
             for out in outs {
                 match out {
                     Out::Send(message) => on_link.push_back((1 - side, message)),
@@ -76,7 +76,7 @@ pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
                         };
                         on_link.push_back((1 - side, [&[TAG_ITEM][..], &item].concat()));
                     }
-                    Out::Received(item) => sides[side].take(&item)?,
+                    Out::Received(item) => sides[side].apply_item(&item)?,
                     Out::Done { in_sync } => ensure!(in_sync, "a session ends before its time"),
                 }
             }
@@ -88,13 +88,13 @@ pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
         let outs = meter.run(
             to,
             || session.handle(&message, replica, shelf),
-            |outs| outs.as_ref().map_or(0, bytes_of),
+            |outs| outs.as_ref().map_or(0, heap_bytes),
         )?;
-        said.push((to, outs));
+        outputs.push((to, outs));
     }
     let all = device.engine().replica().entries_len() + fresh.len();
     let lacks = |side: &&Side| side.replica.entries_len() != all;
-    Ok(Met {
+    Ok(SyncStats {
         bytes,
         session_bytes: meter.peak_bytes.into_iter().max().unwrap_or(0),
         unequal: sides.iter().filter(lacks).count() as u64,
@@ -102,7 +102,7 @@ pub(super) fn meet(device: &Device, fresh: &[Vec<u8>]) -> Result<Met> {
 }
 
 /// Returns the heap size of a session's outputs, which is excluded from the session's memory.
-fn bytes_of(outs: &Vec<Out>) -> usize {
+fn heap_bytes(outs: &Vec<Out>) -> usize {
     let inside = outs.iter().map(|out| match out {
         Out::Send(bytes) | Out::Received(bytes) => bytes.capacity(),
         Out::SendItem(_) | Out::Done { .. } => 0,

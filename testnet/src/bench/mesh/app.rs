@@ -1,7 +1,7 @@
 //! The Android app's node on mobile data, with its wallet closed and notifications on.
 
 use super::bank::Bank;
-use super::{PAYMENT_MINOR, until};
+use super::{PAYMENT_MINOR, wait_until};
 use anyhow::{Context, Result, ensure};
 use hundi_android::App;
 use serde_json::{Value, json};
@@ -18,12 +18,12 @@ impl Phone {
         phone.report_platform(true)?;
         phone.call("/v1/join", json!({ "invitation": bank.invite("App")? }))?;
         bank.confirm(&phone.get("/v1/phone")?["digits"])?;
-        until("the app has a limit and the alerts", || {
+        wait_until("the app has a limit and the alerts", || {
             let left = phone.get("/v1/balance").ok().and_then(|it| it["left_minor"].as_u64());
             Ok(left >= Some(PAYMENT_MINOR) && phone.alerts_as_of()?.is_some())
         })?;
         phone.report_platform(false)?;
-        phone.rest(|| Ok(())).map(|()| phone)
+        phone.await_disconnect(|| Ok(())).map(|()| phone)
     }
 
     fn report_platform(&self, is_foreground: bool) -> Result<Value> {
@@ -53,15 +53,15 @@ impl Phone {
     pub(super) fn sync(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
         let before = self.alerts_as_of()?;
         self.call("/app/sync", json!({}))?;
-        until("the app has synced", || {
+        wait_until("the app has synced", || {
             meanwhile().and_then(|()| Ok(self.alerts_as_of()? > before))
         })?;
-        self.rest(meanwhile)
+        self.await_disconnect(meanwhile)
     }
 
     /// Waits until the app has closed its idle link.
-    pub(super) fn rest(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
-        until("the app disconnects", || {
+    pub(super) fn await_disconnect(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
+        wait_until("the app disconnects", || {
             meanwhile()?;
             Ok(self.get("/v1/data-plan")?["is_resting"] == true)
         })

@@ -2,7 +2,7 @@
 //! advanced.
 
 use super::meter::Meter;
-use super::{LIMIT_MINOR, customers, until};
+use super::{LIMIT_MINOR, customers, wait_until};
 use crate::bench::counter;
 use anyhow::{Context, Result};
 use hundi_gateway::app::build_with_clock;
@@ -42,7 +42,7 @@ impl Bank {
         let staff = Client::find(&home)?.patient();
         let bank = Self { staff, public, origin, _runtime: runtime, dir };
 
-        until("the gateway has published its records", || {
+        wait_until("the gateway has published its records", || {
             std::thread::sleep(std::time::Duration::from_secs(1));
             Ok(customers::are_published(&bank.staff.get("/v1/status")?, customers))
         })?;

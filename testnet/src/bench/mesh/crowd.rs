@@ -11,7 +11,7 @@ use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, ensure};
 use hundi_browser::call::CallKind;
 use hundi_ledger::id::AuthorId;
-use phone::{Event, Order};
+use phone::{Event, PhoneCommand};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -48,8 +48,8 @@ pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Resu
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Offer {
-    Nothing,
+pub(super) enum Workload {
+    Idle,
     /// Every phone pays again as soon as its previous payment has settled.
     Peak,
     /// Payments are scheduled at a fixed rate. Latency is measured from the scheduled time.
@@ -71,7 +71,7 @@ pub(super) struct Phase {
 
 /// The connected phones. Each pays the next one's wall code (a reusable payment request).
 pub(super) struct Crowd {
-    orders: Vec<mpsc::Sender<Order>>,
+    orders: Vec<mpsc::Sender<PhoneCommand>>,
     wall_codes: Vec<Value>,
     events: mpsc::Receiver<Result<Event>>,
     address: SocketAddr,
@@ -110,21 +110,21 @@ impl Crowd {
 
     /// Connects the first phone to a restarted gateway, and waits until a payment has settled.
     pub(super) async fn pay_once(mut self, address: SocketAddr) -> Result<()> {
-        for order in [Order::Connect(address), self.payment(0, Instant::now())] {
+        for order in [PhoneCommand::Connect(address), self.payment(0, Instant::now())] {
             self.orders[0].send(order).await.ok().context("the phone has ended")?;
         }
         self.next(TIMEOUT).await?.context("timed out waiting for an outcome").map(drop)
     }
 
-    fn payment(&self, phone: usize, due: Instant) -> Order {
+    fn payment(&self, phone: usize, due: Instant) -> PhoneCommand {
         let uri = &self.wall_codes[(phone + 1) % self.wall_codes.len()];
-        Order::Pay { body: json!({ "uri": uri, "amount_minor": 1, "again": true }), due }
+        PhoneCommand::Pay { body: json!({ "uri": uri, "amount_minor": 1, "again": true }), due }
     }
 
     /// Closes all connections.
     pub(super) async fn disconnect(&mut self) -> Result<()> {
         for orders in &self.orders {
-            orders.send(Order::Disconnect).await.ok().context("a phone has ended")?;
+            orders.send(PhoneCommand::Disconnect).await.ok().context("a phone has ended")?;
         }
         for _ in 0..self.orders.len() {
             self.next(TIMEOUT).await?;
@@ -132,22 +132,22 @@ impl Crowd {
         Ok(())
     }
 
-    pub(super) async fn offer(&mut self, offer: Offer, lasts: Duration) -> Result<Phase> {
+    pub(super) async fn run_phase(&mut self, offer: Workload, duration: Duration) -> Result<Phase> {
         let pids = [self.gateway_pid, std::process::id()];
         let (begun, before) = (Instant::now(), [cpu_time(pids[0])?, cpu_time(pids[1])?]);
         let count = self.orders.len();
         let (mut free, mut sent, mut latencies) = (VecDeque::from_iter(0..count), 0, Vec::new());
-        while begun.elapsed() < lasts || free.len() < count {
-            ensure!(begun.elapsed() < lasts + TIMEOUT, "timed out waiting for outcomes");
+        while begun.elapsed() < duration || free.len() < count {
+            ensure!(begun.elapsed() < duration + TIMEOUT, "timed out waiting for outcomes");
             let due = match offer {
-                Offer::Nothing => lasts,
-                Offer::Peak | Offer::Sessions => begun.elapsed(),
-                Offer::PerSecond(rate) => Duration::from_micros(sent * 1_000_000 / rate.max(1)),
+                Workload::Idle => duration,
+                Workload::Peak | Workload::Sessions => begun.elapsed(),
+                Workload::PerSecond(rate) => Duration::from_micros(sent * 1_000_000 / rate.max(1)),
             };
             let wait = due.saturating_sub(begun.elapsed());
-            if let Some(phone) = free.pop_front_if(|_| due < lasts && wait.is_zero()) {
+            if let Some(phone) = free.pop_front_if(|_| due < duration && wait.is_zero()) {
                 let order = match offer {
-                    Offer::Sessions => Order::Sync(self.address),
+                    Workload::Sessions => PhoneCommand::Sync(self.address),
                     _ => self.payment(phone, begun + due),
                 };
                 // Ignore send errors: a phone task that has exited has already reported why.

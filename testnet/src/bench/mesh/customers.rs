@@ -104,7 +104,7 @@ impl Customers {
     }
 
     /// Performs the freezes, payments and renewals scheduled for one half-hour slot.
-    pub(super) fn act(&mut self, bank: &Bank, slot: u32) -> Result<()> {
+    pub(super) fn run_slot(&mut self, bank: &Bank, slot: u32) -> Result<()> {
         while self.frozen < (self.count * (slot + 1)).div_ceil(PHONE_DAYS * SLOTS_PER_DAY) {
             let earlier = frozen_long_ago(self.count) + frozen_recently(self.count) + self.frozen;
             let seed = counter::seed((self.count - 1 - earlier) as usize);

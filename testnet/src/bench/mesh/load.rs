@@ -1,7 +1,7 @@
 //! Measures end-to-end payment throughput and latency. Connected wallets sign payments, send them
 //! over WebSockets to a gateway process, and wait for settlement. Payees are notified too.
 
-use super::crowd::{Crowd, Offer, enrol};
+use super::crowd::{Crowd, Workload, enrol};
 use crate::bench::counter::{self, hundredths};
 use crate::bench::settle;
 use crate::town::expect::Expectations;
@@ -20,7 +20,7 @@ const SPARE_FILES: u64 = 256;
 /// Runs the load case with `count` phones and phases of `duration`. Returns the results as JSON.
 pub(super) fn run(
     count: u32,
-    lasts: Duration,
+    duration: Duration,
     progress: &Progress,
     expectations: &mut Expectations,
 ) -> Result<Value> {
@@ -41,9 +41,9 @@ pub(super) fn run(
         progress.say("load: connecting");
         let mut crowd = Crowd::connect(devices, address, gateway.pid()).await?;
         progress.say("load: idle, at peak, and at half of that");
-        let idle = crowd.offer(Offer::Nothing, lasts).await?;
-        let peak = crowd.offer(Offer::Peak, lasts).await?;
-        let half = crowd.offer(Offer::PerSecond(peak.per_s.div_ceil(2)), lasts).await?;
+        let idle = crowd.run_phase(Workload::Idle, duration).await?;
+        let peak = crowd.run_phase(Workload::Peak, duration).await?;
+        let half = crowd.run_phase(Workload::PerSecond(peak.per_s.div_ceil(2)), duration).await?;
         anyhow::Ok([idle, peak, half])
     })?;
     let settled = gateway.client().get::<Value>("/v1/status")?["settled"].as_u64();
@@ -61,7 +61,7 @@ pub(super) fn run(
         "p95_ms": half.p95_ms,
         "gateway_cpu_us_per_payment": each(peak.gateway_cpu),
         "phones_cpu_us_per_payment": each(peak.phones_cpu),
-        "gateway_idle_cpu_percent": idle.gateway_cpu.as_millis() * 100 / lasts.as_millis(),
+        "gateway_idle_cpu_percent": idle.gateway_cpu.as_millis() * 100 / duration.as_millis(),
         "gateway_memory_kb": gateway.resident_kb()?,
     }))
 }

@@ -2,8 +2,8 @@
 //! number of customers, and times its restart. A small and a large bank are measured alternately,
 //! so that drift in machine speed affects both equally.
 
-use super::crowd::{Crowd, Offer, enrol};
-use super::{customers, until};
+use super::crowd::{Crowd, Workload, enrol};
+use super::{customers, wait_until};
 use crate::bench::counter::{self, hundredths};
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
@@ -27,7 +27,7 @@ const RESTART_MS_MAX: u64 = 30_000;
 /// Compares a bank of `customers` with one a hundredth its size, in phases of `duration`.
 pub(super) fn run(
     customers: u32,
-    lasts: Duration,
+    duration: Duration,
     progress: &Progress,
     expectations: &mut Expectations,
 ) -> Result<Value> {
@@ -50,12 +50,12 @@ pub(super) fn run(
         banks.push((crowd, gateway, dir));
     }
     let mut facts = json!({ "customers": sizes });
-    for (name, offer) in [("payment", Offer::Peak), ("idle_session", Offer::Sessions)] {
+    for (name, offer) in [("payment", Workload::Peak), ("idle_session", Workload::Sessions)] {
         progress.say(&format!("scale: CPU time per {name}"));
         let mut totals = [(Duration::ZERO, 0); 2];
         for _ in 0..ROUNDS {
             for ((crowd, ..), (cpu, count)) in banks.iter_mut().zip(&mut totals) {
-                let phase = runtime.block_on(crowd.offer(offer, lasts / ROUNDS))?;
+                let phase = runtime.block_on(crowd.run_phase(offer, duration / ROUNDS))?;
                 (*cpu, *count) = (*cpu + phase.gateway_cpu, *count + phase.count);
             }
         }
@@ -88,7 +88,7 @@ fn start(dir: &TempDir) -> Result<(Process, SocketAddr)> {
 /// Waits until the gateway has published the seeded records to its mesh node.
 fn await_records(gateway: &Process, size: u32) -> Result<()> {
     let staff = gateway.client().patient();
-    until("the gateway has published its records", || {
+    wait_until("the gateway has published its records", || {
         thread::sleep(Duration::from_millis(u64::from(size) / 200));
         Ok(customers::are_published(&staff.get("/v1/status")?, size))
     })

@@ -76,7 +76,10 @@ impl Village {
             phone: Node::new(&network)?,
             radio_bytes: 0,
         };
-        secrets.founding(&network.id()).into_iter().try_for_each(|it| village.decide(it))?;
+        secrets
+            .founding(&network.id())
+            .into_iter()
+            .try_for_each(|it| village.apply_and_publish(it))?;
         for _ in 0..villagers {
             let villager = village.enrol(false)?;
             village.villagers.push((villager, 1));
@@ -91,7 +94,7 @@ impl Village {
                 self.radio_bytes = 0;
                 self.begin_day()?;
             }
-            self.trade(slot)?;
+            self.run_slot(slot)?;
         }
         let Node { engine, items, state, .. } = &self.phone;
         ensure!(
@@ -111,13 +114,13 @@ impl Village {
     }
 
     /// Passes an input to the bank, and publishes the resulting records on the neighbour's node.
-    fn decide(&mut self, input: Input) -> Result<()> {
-        let records = self.decide_elsewhere(input)?;
+    fn apply_and_publish(&mut self, input: Input) -> Result<()> {
+        let records = self.apply_at_bank(input)?;
         self.neighbour.publish(self.now, &records);
         Ok(())
     }
 
-    fn decide_elsewhere(&mut self, input: Input) -> Result<Vec<Vec<u8>>> {
+    fn apply_at_bank(&mut self, input: Input) -> Result<Vec<Vec<u8>>> {
         let entropy = blake3::hash(&self.bank.events().to_le_bytes()).into();
         let outputs = self.bank.handle(self.now, entropy, input, &self.keys)?;
         let is_bad = |it: &&Verdict| matches!(it, Verdict::Decided { outcome, .. } if *outcome != Outcome::Settled);
@@ -133,18 +136,22 @@ impl Village {
         self.customers += 1;
         let sealing = self.keys.sealing.first().context("no sealing key")?.public();
         let person = Person::of_seed(network, sealing, seed(number as usize));
-        self.decide(Input::OpenCustomer { customer: customer(number) })?;
+        self.apply_and_publish(Input::OpenCustomer { customer: customer(number) })?;
         for input in enrolment(number, person.author.key, person.sealing.public()) {
-            if is_alert { self.decide_elsewhere(input).map(drop) } else { self.decide(input) }?;
+            if is_alert {
+                self.apply_at_bank(input).map(drop)
+            } else {
+                self.apply_and_publish(input)
+            }?;
         }
-        self.decide(limit(person.author.key)).map(|()| person)
+        self.apply_and_publish(limit(person.author.key)).map(|()| person)
     }
 
     /// Freezes the day's share of phones outside the village, and makes new visitors pay in it.
     fn begin_day(&mut self) -> Result<()> {
         for _ in 0..FREEZES_PER_DAY {
             let author = self.enrol(true)?.author.key;
-            self.decide(Input::Freeze { author, reason: FreezeReason::Lost })?;
+            self.apply_and_publish(Input::Freeze { author, reason: FreezeReason::Lost })?;
         }
         let mut items = Vec::new();
         for shop in 0..self.villagers.len() / VILLAGERS_PER_TRAVELLER {
@@ -157,7 +164,7 @@ impl Village {
 
     /// Makes the villagers due in this slot pay their whole limit to a neighbour, and renews the
     /// limits.
-    fn trade(&mut self, slot: usize) -> Result<()> {
+    fn run_slot(&mut self, slot: usize) -> Result<()> {
         let count = self.villagers.len();
         let (due, mut items) =
             ((slot % SLOTS_PER_PAYMENT..count).step_by(SLOTS_PER_PAYMENT), Vec::new());
@@ -172,23 +179,27 @@ impl Village {
         }
         self.submit(items)?;
         for payer in due {
-            self.decide(limit(self.villagers[payer].0.author.key))?;
+            self.apply_and_publish(limit(self.villagers[payer].0.author.key))?;
         }
         self.now = u64::from(START) + (slot as u64 + 1) * SLOT_S;
-        [Input::Tick, Input::Bulletin].into_iter().try_for_each(|input| self.decide(input))?;
-        self.meet();
+        [Input::Tick, Input::Bulletin]
+            .into_iter()
+            .try_for_each(|input| self.apply_and_publish(input))?;
+        self.sync_with_neighbour();
         Ok(())
     }
 
     /// Publishes items in the village, then submits them to the bank.
     fn submit(&mut self, items: Vec<Vec<u8>>) -> Result<()> {
         self.neighbour.publish(self.now, &items);
-        self.meet();
-        items.chunks(1_024).try_for_each(|items| self.decide(Input::Submit { items: items.into() }))
+        self.sync_with_neighbour();
+        items
+            .chunks(1_024)
+            .try_for_each(|items| self.apply_and_publish(Input::Submit { items: items.into() }))
     }
 
     /// Connects the phone to its neighbour and exchanges messages until both are idle.
-    fn meet(&mut self) {
+    fn sync_with_neighbour(&mut self) {
         let Self { phone, neighbour, now, .. } = self;
         let handshake_hash = blake3::hash(&phone.calls.to_le_bytes()).into();
         for (node, initiator) in [(&mut *neighbour, false), (&mut *phone, true)] {

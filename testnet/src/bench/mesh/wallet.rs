@@ -3,7 +3,7 @@
 use super::bank::Bank;
 use super::device::Device;
 use super::meter::Meter;
-use super::{PAYMENT_MINOR, until};
+use super::{PAYMENT_MINOR, wait_until};
 use anyhow::{Context, Result};
 use hundi_browser::call::{BANK, CallKind};
 use hundi_node::daemon::Clock;
@@ -40,7 +40,9 @@ impl Wallet {
         wallet.call(CallKind::Joined { confirmed: true }, &[])?;
         wallet.connect()?;
         wallet.alerts_after_first_session = wallet.alerts()?;
-        until("a wallet has its limit", || wallet.serve().and_then(|()| wallet.has_both_grants()))?;
+        wait_until("a wallet has its limit", || {
+            wallet.serve().and_then(|()| wallet.has_both_grants())
+        })?;
         Ok(wallet)
     }
 
@@ -76,7 +78,7 @@ impl Wallet {
         self.socket = Some(socket);
         let before = self.ask("/v1/alerts", None)?["as_of"].as_u64();
         self.call(CallKind::Connected(BANK.into()), &[])?;
-        until("a wallet has synced", || {
+        wait_until("a wallet has synced", || {
             self.serve()?;
             Ok(self.ask("/v1/alerts", None)?["as_of"].as_u64() > before)
         })

@@ -10,10 +10,10 @@ use std::{fs, thread};
 /// Returns the CPU time that each process uses during `duration`, in microseconds. The per-process
 /// counter has only 10 ms resolution, so this polls the per-thread counters, often enough to
 /// include short-lived threads.
-pub(super) fn cpu_us(pids: [u32; 2], lasts: Duration) -> Result<[u64; 2]> {
+pub(super) fn cpu_us(pids: [u32; 2], duration: Duration) -> Result<[u64; 2]> {
     let (begun, first) = (Instant::now(), [threads_ns(pids[0])?, threads_ns(pids[1])?]);
     let mut last = first.clone();
-    while begun.elapsed() < lasts {
+    while begun.elapsed() < duration {
         check_interrupted()?;
         thread::sleep(Duration::from_millis(100));
         for (pid, last) in pids.iter().zip(&mut last) {

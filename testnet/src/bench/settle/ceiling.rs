@@ -26,7 +26,7 @@ const BATCHED: usize = 16_384;
 /// Number of signatures that a thread takes at a time for unbatched verification.
 const SINGLES_AT_ONCE: usize = 64;
 /// Number of attempts when measuring the machine's current speed.
-const TIMES: usize = 3;
+const SPEED_ATTEMPTS: usize = 3;
 /// Size of one append, in bytes.
 const APPEND_BYTES: usize = 4_096;
 /// Duration of the append measurement in each round.
@@ -56,7 +56,7 @@ impl Round {
     /// Fails on an invalid signature or an I/O error.
     pub fn measure(world: &World, dir: &Path) -> Result<Self> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let claims = claims(world);
+        let claims = signatures(world);
         let singles = &claims[..claims.len().min(SINGLES)];
         let parts: Vec<&[Claim]> = singles.chunks(SINGLES_AT_ONCE).collect();
         let single = on_all_cores(cores, &parts, |part| {
@@ -70,7 +70,7 @@ impl Round {
         for size in sizes {
             batched.push((size, in_batches(cores, claims, size)?));
         }
-        Ok(Self { single, batched, fsync_per_s: appends(dir)? })
+        Ok(Self { single, batched, fsync_per_s: fsyncs_per_s(dir)? })
     }
 }
 
@@ -81,14 +81,14 @@ impl Round {
 /// Fails on an invalid signature.
 pub(super) fn verified_per_s(world: &World) -> Result<u64> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let claims = claims(world);
+    let claims = signatures(world);
     let size = (claims.len() / cores).max(1);
-    let mut times = (0..TIMES).map(|_| Ok(in_batches(cores, claims, size)?.per_s));
+    let mut times = (0..SPEED_ATTEMPTS).map(|_| Ok(in_batches(cores, claims, size)?.per_s));
     times.try_fold(0, |best, per_s: Result<u64>| Ok(best.max(per_s?)))
 }
 
 /// Returns the signatures to verify, skipping the warm-up payments.
-fn claims(world: &World) -> &[Claim] {
+fn signatures(world: &World) -> &[Claim] {
     let (_, claims) = world.claims.split_at(world.authors.len());
     &claims[..claims.len().min(BATCHED)]
 }
@@ -110,7 +110,7 @@ fn in_batches(cores: usize, claims: &[Claim], size: usize) -> Result<Rate> {
 fn on_all_cores(
     cores: usize,
     parts: &[&[Claim]],
-    holds: impl Fn(&[Claim]) -> bool + Sync,
+    is_valid: impl Fn(&[Claim]) -> bool + Sync,
 ) -> Result<Rate> {
     check_interrupted()?;
     let (next, start) = (AtomicUsize::new(0), Barrier::new(cores + 1));
@@ -119,7 +119,7 @@ fn on_all_cores(
         let from = thread_ns();
         let mut all = true;
         while let Some(part) = parts.get(next.fetch_add(1, Ordering::Relaxed)) {
-            all &= holds(part);
+            all &= is_valid(part);
         }
         all.then_some(thread_ns().saturating_sub(from))
     };
@@ -139,7 +139,7 @@ fn on_all_cores(
 }
 
 /// Measures appends with fsync per second.
-fn appends(dir: &Path) -> Result<u64> {
+fn fsyncs_per_s(dir: &Path) -> Result<u64> {
     let path = dir.join("appended");
     let mut file = File::create(&path).with_context(|| format!("cannot make {path:?}"))?;
     let block = [0x5a; APPEND_BYTES];
@@ -173,8 +173,8 @@ impl Ceiling {
     /// Computes the medians. Returns `None` if `rounds` is empty.
     pub fn of(rounds: &[Round]) -> Option<Self> {
         let rate = |pick: &dyn Fn(&Round) -> Rate| Rate {
-            per_s: middle(rounds.iter().map(|round| pick(round).per_s)),
-            cpu_ns: middle(rounds.iter().map(|round| pick(round).cpu_ns)),
+            per_s: median(rounds.iter().map(|round| pick(round).per_s)),
+            cpu_ns: median(rounds.iter().map(|round| pick(round).cpu_ns)),
         };
         let sizes = rounds.first()?.batched.iter().enumerate();
         let batched = sizes.map(|(at, (size, _))| (rate(&|round| round.batched[at].1), *size));
@@ -184,12 +184,12 @@ impl Ceiling {
             single: rate(&|round| round.single),
             batched,
             batch: batch as u64,
-            fsync_per_s: middle(rounds.iter().map(|round| round.fsync_per_s)),
+            fsync_per_s: median(rounds.iter().map(|round| round.fsync_per_s)),
         })
     }
 }
 
-fn middle(values: impl Iterator<Item = u64>) -> u64 {
+fn median(values: impl Iterator<Item = u64>) -> u64 {
     crate::bench::measure::Spread::of(values).p50
 }
 
@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_middle_round_counts_and_the_fastest_batch() {
+    fn ceiling_uses_medians_and_fastest_batch() {
         let rate = |per_s| Rate { per_s, cpu_ns: 1_000_000 / per_s };
         let round = |per_s: u64| Round {
             single: rate(per_s),

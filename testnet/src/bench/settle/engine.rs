@@ -28,11 +28,11 @@ use tokio::task::JoinHandle;
 const PUBLISH_QUEUE: usize = 64;
 
 /// Polling interval for pending checkpoints. Longer than the bank's wait for the next request.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time for which heap usage must stay constant before the engine counts as idle. Much longer than
 /// any disk operation.
-const AT_REST: Duration = Duration::from_millis(250);
+const IDLE_WINDOW: Duration = Duration::from_millis(250);
 
 /// A running settlement engine.
 #[derive(Debug)]
@@ -49,12 +49,12 @@ pub(super) struct Engine {
     signs: bool,
     dir: TempDir,
     /// Heap bytes held by the benchmark itself, which are excluded from the engine's memory.
-    bytes_beside: Cell<usize>,
+    benchmark_bytes: Cell<usize>,
 }
 
 /// Results of reopening and auditing a stopped engine's store.
 #[derive(Clone, Debug)]
-pub(super) struct Ended {
+pub(super) struct StoreAudit {
     /// Number of settled payments in the store.
     pub(super) settled: u64,
     /// Number of journal events in the store.
@@ -97,23 +97,31 @@ impl Engine {
             runtime.block_on(bank.begin_signing());
         }
         let network = world.network().id();
-        Ok(Self { runtime, bank, network, task, signs, dir, bytes_beside: Cell::new(bytes_before) })
+        Ok(Self {
+            runtime,
+            bank,
+            network,
+            task,
+            signs,
+            dir,
+            benchmark_bytes: Cell::new(bytes_before),
+        })
     }
 
     /// Returns and resets the engine's peak heap usage, in bytes, excluding the benchmark's own
     /// memory.
     pub(super) fn take_peak_bytes(&self) -> u64 {
-        let peak = PeakAlloc.peak_usage().saturating_sub(self.bytes_beside.get());
+        let peak = PeakAlloc.peak_usage().saturating_sub(self.benchmark_bytes.get());
         PeakAlloc.reset_peak_usage();
         peak as u64
     }
 
     /// Waits until the engine is idle, archiving included, then runs `work`. Memory that `work`
     /// allocates or frees is attributed to the benchmark instead of the engine.
-    pub(super) fn beside<T>(&self, work: impl FnOnce() -> T) -> T {
+    pub(super) fn run_unmetered<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut before = PeakAlloc.current_usage();
         loop {
-            std::thread::sleep(AT_REST);
+            std::thread::sleep(IDLE_WINDOW);
             let now = PeakAlloc.current_usage();
             if now == before {
                 break;
@@ -121,8 +129,9 @@ impl Engine {
             before = now;
         }
         let done = work();
-        let beside = (self.bytes_beside.get() + PeakAlloc.current_usage()).saturating_sub(before);
-        self.bytes_beside.set(beside);
+        let beside =
+            (self.benchmark_bytes.get() + PeakAlloc.current_usage()).saturating_sub(before);
+        self.benchmark_bytes.set(beside);
         done
     }
 
@@ -131,9 +140,9 @@ impl Engine {
     ///
     /// # Errors
     /// Fails if the engine has stopped.
-    pub(super) async fn told(&self) -> Result<()> {
+    pub(super) async fn await_checkpoints(&self) -> Result<()> {
         while self.signs && self.bank.ask(|bank| bank.checkpoint_due().is_some()).await? {
-            tokio::time::sleep(LOOK_AGAIN).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
@@ -143,8 +152,8 @@ impl Engine {
     ///
     /// # Errors
     /// Fails if the bank thread failed or the store cannot be opened.
-    pub(super) fn end(self, world: &World) -> Result<Ended> {
-        self.runtime.block_on(self.told())?;
+    pub(super) fn stop_and_audit(self, world: &World) -> Result<StoreAudit> {
+        self.runtime.block_on(self.await_checkpoints())?;
         let Self { runtime, bank, task, dir, .. } = self;
         let held: Result<(u64, Hash)> = runtime.block_on(async {
             let held = bank.ask(|bank| (bank.events(), bank.journal_head())).await?;
@@ -167,7 +176,7 @@ impl Engine {
             audited.findings.push("a replayed bank is not the bank that ran".to_owned());
         }
         drop(journal);
-        Ok(Ended {
+        Ok(StoreAudit {
             settled: audited.report.settled,
             events: audited.report.events,
             open_ms,
@@ -190,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_engine_that_is_dropped_in_the_middle_ends() {
+    fn dropping_running_engine_does_not_hang() {
         let dir = tempfile::tempdir().unwrap();
         let (done, ended) = std::sync::mpsc::channel();
         std::thread::spawn(move || {

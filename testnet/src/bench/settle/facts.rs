@@ -2,7 +2,7 @@
 //! are microseconds; the report shows both as decimals.
 
 use super::ceiling::Ceiling;
-use super::engine::Ended;
+use super::engine::StoreAudit;
 use super::load::{Offered, Row};
 use super::profile::Profile;
 use super::shared::Shared;
@@ -42,14 +42,14 @@ const HALF_P99_US_MAX: u64 = 50_000;
 /// hardware.
 const POSTINGS_MIN: u64 = 557_000;
 /// Minimum throughput when one account receives every payment, in thousandths of the normal rate.
-const HOT_MIN: u64 = 800;
+const HOT_ACCOUNT_RATIO_MIN: u64 = 800;
 /// Minimum throughput at the end of the `growth` case, in thousandths of that at the start. Both
 /// are normalised by the machine's speed at the time.
 const GROWTH_MIN: u64 = 900;
 /// Maximum memory at the end of the `growth` case, in thousandths of that at the start.
 const GROWTH_MEMORY_MAX: u64 = 1_100;
 /// Number of steps compared at each end of the `growth` case. Enough to include a few snapshots.
-const GROWTH_PARTS: usize = 10;
+const GROWTH_STEPS_COMPARED: usize = 10;
 /// Maximum time to reopen and replay the grown journal, in milliseconds.
 const OPEN_MS_MAX: u64 = 5_000;
 /// Line colours, one per plot panel.
@@ -86,7 +86,7 @@ const STAGES: [&str; 12] = [
 
 /// Accumulated results of the settlement benchmark.
 #[derive(Debug)]
-pub(super) struct Facts {
+pub(super) struct Results {
     seed: u64,
     authors: u32,
     entries: u32,
@@ -103,7 +103,7 @@ pub(super) struct Facts {
     /// Steps of the `growth` case, each with the cumulative number of settled payments.
     pub(super) growth: Vec<(u64, Row)>,
     /// Results of reopening the store after the `growth` case.
-    pub(super) reopened: Option<Ended>,
+    pub(super) reopened: Option<StoreAudit>,
     /// Per-stage time breakdowns.
     pub(super) profiles: Vec<Profile>,
     /// Results on PostgreSQL.
@@ -113,16 +113,16 @@ pub(super) struct Facts {
 }
 
 /// Measurements at the end of the `growth` case, in thousandths of those at its start.
-struct Grown {
+struct GrowthRatios {
     /// Median throughput.
     throughput: u64,
     /// Median throughput, normalised by the machine's verification rate at the time.
-    beside_ceiling: u64,
+    normalised_throughput: u64,
     /// Peak memory.
     memory: u64,
 }
 
-impl Facts {
+impl Results {
     pub(super) fn new(seed: u64, authors: u32, entries: u32) -> Self {
         Self {
             seed,
@@ -149,7 +149,7 @@ impl Facts {
 
     /// Records an audit's findings, and checks that the store has exactly `answered` settled
     /// payments.
-    pub(super) fn audited(&mut self, ended: &Ended, answered: u64) {
+    pub(super) fn record_audit(&mut self, ended: &StoreAudit, answered: u64) {
         self.audits += 1;
         self.findings.extend(ended.findings.iter().cloned());
         if ended.settled != answered {
@@ -176,11 +176,11 @@ impl Facts {
             let name = "payments without signatures in a second";
             all.at_least(name, per_s, POSTINGS_MIN);
             let name = "the same to one account, thousandths of it";
-            all.at_least(name, hot, HOT_MIN);
+            all.at_least(name, hot, HOT_ACCOUNT_RATIO_MIN);
         }
-        if let Some(grown) = self.grown() {
+        if let Some(grown) = self.growth_ratios() {
             let name = "payments beside verifications at the end of the growth, thousandths of the beginning";
-            all.at_least(name, grown.beside_ceiling, GROWTH_MIN);
+            all.at_least(name, grown.normalised_throughput, GROWTH_MIN);
             let name = "memory at the end of the growth, thousandths of the beginning";
             all.at_most(name, grown.memory, GROWTH_MEMORY_MAX);
         }
@@ -225,9 +225,9 @@ impl Facts {
 
     /// Compares the last steps of the `growth` case with the first. Skips the very first step, in
     /// which the bank's caches are cold.
-    fn grown(&self) -> Option<Grown> {
+    fn growth_ratios(&self) -> Option<GrowthRatios> {
         let (_, parts) = self.growth.split_first()?;
-        let several = GROWTH_PARTS.min(parts.len() / 2);
+        let several = GROWTH_STEPS_COMPARED.min(parts.len() / 2);
         let (first, last) = (&parts[..several], &parts[parts.len() - several..]);
         let ratio = |first: u64, last: u64| (last * 1_000).checked_div(first);
         let middle = |value: &dyn Fn(&Row) -> u64| {
@@ -236,9 +236,9 @@ impl Facts {
         };
         let most =
             |parts: &[(u64, Row)]| parts.iter().map(|(_, row)| row.peak_bytes).max().unwrap_or(0);
-        Some(Grown {
+        Some(GrowthRatios {
             throughput: middle(&Row::per_s)?,
-            beside_ceiling: middle(&|row| self.ratio(row).unwrap_or(0))?,
+            normalised_throughput: middle(&|row| self.ratio(row).unwrap_or(0))?,
             memory: ratio(most(first), most(last))?,
         })
     }
@@ -298,8 +298,8 @@ impl Facts {
         });
         Some(json!({
             "parts": parts.collect::<Vec<_>>(),
-            "ratio_to_ceiling": decimal(self.grown()?.beside_ceiling),
-            "memory_ratio": decimal(self.grown()?.memory),
+            "ratio_to_ceiling": decimal(self.growth_ratios()?.normalised_throughput),
+            "memory_ratio": decimal(self.growth_ratios()?.memory),
             "events": ended.events,
             "open_ms": ended.open_ms,
             "replay_ms": ended.replay_ms,
@@ -332,7 +332,7 @@ impl Facts {
             facts["hot_account_ratio"] = decimal(hot);
             facts["postings"] = self.postings.iter().map(|row| json!(self.row_json(row))).collect();
         }
-        if let (Some(growth), Some(grown)) = (self.growth_json(), self.grown()) {
+        if let (Some(growth), Some(grown)) = (self.growth_json(), self.growth_ratios()) {
             facts["growth"] = growth;
             facts["growth_ratio"] = decimal(grown.throughput);
         }

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 
 /// Number of in-flight submissions at which [`open_loop`] stops, because the engine has fallen
 /// behind and latencies are no longer meaningful.
-const UNANSWERED_MAX: usize = 2_048;
+const IN_FLIGHT_MAX: usize = 2_048;
 /// Number of clients that send maximum-size submissions: one being processed, and one queued.
 const PREPARED_CLIENTS: usize = 2;
 /// Number of clients per gateway when several gateways share a journal.
@@ -71,15 +71,15 @@ impl Row {
 
 /// Accumulated response counts and latencies.
 #[derive(Debug, Default)]
-struct Answers {
+struct ResponseStats {
     payments: u64,
     not_settled: u64,
     latencies_us: Vec<u64>,
 }
 
-impl Answers {
+impl ResponseStats {
     /// Records the response to a submission sent at `from`.
-    fn note(&mut self, outputs: &Outputs, from: Instant) -> Result<()> {
+    fn record(&mut self, outputs: &Outputs, from: Instant) -> Result<()> {
         self.latencies_us.push(u64::try_from(from.elapsed().as_micros()).unwrap_or(u64::MAX));
         let before = self.payments;
         for verdict in &outputs.verdicts {
@@ -134,7 +134,7 @@ impl Meter {
 ///
 /// # Errors
 /// Fails if the engine stops, or on interruption.
-pub(super) fn closed(
+pub(super) fn closed_loop(
     engine: &Engine,
     items: &Arc<Vec<Vec<u8>>>,
     range: Range<usize>,
@@ -149,7 +149,7 @@ pub(super) fn closed(
         let (bank, items, next) = (engine.bank.clone(), Arc::clone(items), Arc::clone(&next));
         let end = range.end;
         let client = async move {
-            let mut answers = Answers::default();
+            let mut answers = ResponseStats::default();
             while Instant::now() < until {
                 check_interrupted()?;
                 let first = next.fetch_add(batch, Ordering::Relaxed);
@@ -158,14 +158,14 @@ pub(super) fn closed(
                 else {
                     break;
                 };
-                answers.add(hand_in(&bank, &network, items, Instant::now()).await?);
+                answers.add(submit_batch(&bank, &network, items, Instant::now()).await?);
             }
             anyhow::Ok(answers)
         };
         tasks.spawn_on(client, engine.runtime.handle());
     }
-    let answers = engine.runtime.block_on(all_of(tasks))?;
-    engine.runtime.block_on(engine.told())?;
+    let answers = engine.runtime.block_on(join_clients(tasks))?;
+    engine.runtime.block_on(engine.await_checkpoints())?;
     Ok(answers.row(batch, Some(clients), &meter, engine))
 }
 
@@ -177,8 +177,8 @@ pub(super) fn prepared(engine: &Engine, submissions: Vec<Submission>) -> Result<
     let batch = submissions.first().map_or(0, Submission::len);
     let meter = Meter::start(engine);
     let banks = std::slice::from_ref(&engine.bank);
-    let answers = engine.runtime.block_on(hand_in_all(banks, PREPARED_CLIENTS, submissions))?;
-    engine.runtime.block_on(engine.told())?;
+    let answers = engine.runtime.block_on(submit_all(banks, PREPARED_CLIENTS, submissions))?;
+    engine.runtime.block_on(engine.await_checkpoints())?;
     Ok(answers.row(batch, Some(PREPARED_CLIENTS), &meter, engine))
 }
 
@@ -187,33 +187,33 @@ pub(super) fn prepared(engine: &Engine, submissions: Vec<Submission>) -> Result<
 ///
 /// # Errors
 /// Fails if a bank thread stops, or on interruption.
-pub(super) async fn hand_out(banks: &[BankHandle], submissions: Vec<Submission>) -> Result<u64> {
-    let answers = hand_in_all(banks, SHARED_CLIENTS, submissions).await?;
+pub(super) async fn distribute(banks: &[BankHandle], submissions: Vec<Submission>) -> Result<u64> {
+    let answers = submit_all(banks, SHARED_CLIENTS, submissions).await?;
     Ok(answers.payments - answers.not_settled)
 }
 
-async fn hand_in_all(
+async fn submit_all(
     banks: &[BankHandle],
     clients: usize,
     submissions: Vec<Submission>,
-) -> Result<Answers> {
+) -> Result<ResponseStats> {
     let rest = Arc::new(Mutex::new(submissions.into_iter()));
     let mut tasks = JoinSet::new();
     for bank in banks.iter().flat_map(|bank| std::iter::repeat_n(bank, clients)) {
         let (bank, rest) = (bank.clone(), Arc::clone(&rest));
         tasks.spawn(async move {
-            let mut answers = Answers::default();
+            let mut answers = ResponseStats::default();
             loop {
                 check_interrupted()?;
                 let next = rest.lock().unwrap_or_else(PoisonError::into_inner).next();
                 let Some(submission) = next else { return anyhow::Ok(answers) };
                 let from = Instant::now();
                 let outputs = bank.submit(submission).await?;
-                answers.note(&outputs, from)?;
+                answers.record(&outputs, from)?;
             }
         });
     }
-    all_of(tasks).await
+    join_clients(tasks).await
 }
 
 /// Results of an open-loop run, in which submissions do not wait for responses.
@@ -234,7 +234,7 @@ pub struct Offered {
 impl Offered {
     /// Returns the round with the median p99 latency, so that one unrelated disk stall does not
     /// decide the result.
-    pub(super) fn middle(mut rounds: Vec<Self>) -> Option<Self> {
+    pub(super) fn median(mut rounds: Vec<Self>) -> Option<Self> {
         rounds.sort_by_key(|round| round.row.latency_us.p99);
         let rounds_p99_us = rounds.iter().map(|round| round.row.latency_us.p99).collect();
         let (middle, kept_up) = (rounds.len() / 2, rounds.iter().all(|round| round.kept_up));
@@ -248,7 +248,7 @@ impl Offered {
 ///
 /// # Errors
 /// Fails if the engine stops, or on interruption.
-pub(super) fn open(
+pub(super) fn open_loop(
     engine: &Engine,
     items: &[Vec<u8>],
     (batch, most_per_s): (usize, u64),
@@ -257,14 +257,14 @@ pub(super) fn open(
 ) -> Result<Offered> {
     let per_s = most_per_s / 2;
     let mean_ns = batch as u64 * 1_000_000_000 / per_s.max(1);
-    let mut dice = ChaCha8Rng::seed_from_u64(seed);
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let meter = Meter::start(engine);
     let (mut due, mut kept_up) = (Duration::ZERO, true);
     let answers = engine.runtime.block_on(async {
-        let mut tasks: JoinSet<Result<Answers>> = JoinSet::new();
-        let mut answers = Answers::default();
+        let mut tasks: JoinSet<Result<ResponseStats>> = JoinSet::new();
+        let mut answers = ResponseStats::default();
         for items in items.chunks_exact(batch) {
-            due += Duration::from_nanos(gap_ns(mean_ns, dice.next_u64()));
+            due += Duration::from_nanos(gap_ns(mean_ns, rng.next_u64()));
             if due >= time || !kept_up {
                 break;
             }
@@ -272,14 +272,14 @@ pub(super) fn open(
             let at = meter.from + due;
             tokio::time::sleep_until(at.into()).await;
             let (bank, network, items) = (engine.bank.clone(), engine.network, items.to_vec());
-            tasks.spawn(async move { hand_in(&bank, &network, &items, at).await });
+            tasks.spawn(async move { submit_batch(&bank, &network, &items, at).await });
             while let Some(done) = tasks.try_join_next() {
                 answers.add(done.context("a client broke down")??);
             }
-            kept_up = tasks.len() < UNANSWERED_MAX;
+            kept_up = tasks.len() < IN_FLIGHT_MAX;
         }
-        answers.add(all_of(tasks).await?);
-        engine.told().await?;
+        answers.add(join_clients(tasks).await?);
+        engine.await_checkpoints().await?;
         anyhow::Ok(answers)
     })?;
     let row = answers.row(batch, None, &meter, engine);
@@ -295,19 +295,19 @@ fn gap_ns(mean_ns: u64, random: u64) -> u64 {
 }
 
 /// Decodes and submits payments as the gateway's HTTP handler does.
-async fn hand_in(
+async fn submit_batch(
     bank: &BankHandle,
     network: &NetworkId,
     items: &[Vec<u8>],
     from: Instant,
-) -> Result<Answers> {
-    let mut answers = Answers::default();
-    answers.note(&bank.submit(Submission::decode(network, items)).await?, from)?;
+) -> Result<ResponseStats> {
+    let mut answers = ResponseStats::default();
+    answers.record(&bank.submit(Submission::decode(network, items)).await?, from)?;
     Ok(answers)
 }
 
-async fn all_of(mut tasks: JoinSet<Result<Answers>>) -> Result<Answers> {
-    let mut answers = Answers::default();
+async fn join_clients(mut tasks: JoinSet<Result<ResponseStats>>) -> Result<ResponseStats> {
+    let mut answers = ResponseStats::default();
     while let Some(done) = tasks.join_next().await {
         answers.add(done.context("a client broke down")??);
     }
@@ -319,7 +319,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_middle_round_counts_and_one_that_fell_behind_is_not_forgotten() {
+    fn median_round_reports_any_overloaded_round() {
         let round = |p99, kept_up| {
             let latency_us = Spread { p99, ..Spread::default() };
             let row = Row {
@@ -336,19 +336,19 @@ mod tests {
             };
             Offered { most_per_s: 2, per_s: 1, kept_up, row, rounds_p99_us: vec![p99] }
         };
-        let middle = |rounds| Offered::middle(rounds).map(|it| (it.rounds_p99_us, it.kept_up));
+        let middle = |rounds| Offered::median(rounds).map(|it| (it.rounds_p99_us, it.kept_up));
         let held = vec![round(90, true), round(20, true), round(30, true)];
         assert_eq!(middle(held.clone()), Some((vec![20, 30, 90], true)));
-        assert_eq!(Offered::middle(held).unwrap().row.latency_us.p99, 30);
+        assert_eq!(Offered::median(held).unwrap().row.latency_us.p99, 30);
         let behind = vec![round(90, false), round(20, true), round(30, true)];
         assert_eq!(middle(behind), Some((vec![20, 30, 90], false)));
         assert_eq!(middle(Vec::new()), None);
     }
 
     #[test]
-    fn gaps_have_their_mean() {
-        let mut dice = ChaCha8Rng::seed_from_u64(1);
-        let sum: u64 = (0..100_000).map(|_| gap_ns(1_000_000, dice.next_u64())).sum();
+    fn arrival_gaps_average_requested_mean() {
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let sum: u64 = (0..100_000).map(|_| gap_ns(1_000_000, rng.next_u64())).sum();
         assert!((990_000..1_010_000).contains(&(sum / 100_000)), "{sum}");
         assert_eq!(gap_ns(1_000, u64::MAX), 0);
     }

@@ -92,13 +92,13 @@ pub(super) fn profile(world: &World, dir: &Path, batch: usize, batches: usize) -
     let (known, items) = world.items.split_at(world.authors.len());
     for items in known.chunks(batch) {
         check_interrupted()?;
-        parts(world, &bank, &mut shared, items)?;
+        time_steps(world, &bank, &mut shared, items)?;
         let input = Input::Submit { items: items.to_vec() };
         append(&*journal, bank.handle(now(), [5; 32], input, &keys)?, &mut Stages::default())?;
     }
     for items in items.chunks_exact(batch).take(batches) {
         check_interrupted()?;
-        let parts = parts(world, &bank, &mut shared, items)?;
+        let parts = time_steps(world, &bank, &mut shared, items)?;
         let input = Input::Submit { items: items.to_vec() };
         let (decide, outputs) = timed(|| bank.decide(now(), [5; 32], input, &keys));
         let stages = &mut profile.stages;
@@ -119,7 +119,7 @@ pub(super) fn profile(world: &World, dir: &Path, batch: usize, batches: usize) -
 }
 
 /// Times of the bank's internal steps that can be measured separately, in nanoseconds.
-struct Parts {
+struct StepTimes {
     decode: u64,
     verify: u64,
     agree: u64,
@@ -128,12 +128,12 @@ struct Parts {
 
 /// Times decoding, verification, key agreement and decryption of `items`. `known` mirrors the
 /// bank's cache of shared secrets, so that both perform the same key agreements.
-fn parts(
+fn time_steps(
     world: &World,
     bank: &Bank,
     known: &mut SharedSecrets,
     items: &[Vec<u8>],
-) -> Result<Parts> {
+) -> Result<StepTimes> {
     let network = world.network().id();
     let (decode, entries) = timed(|| {
         let decode = |bytes: &Vec<u8>| match Item::decode(&network, bytes) {
@@ -176,7 +176,7 @@ fn parts(
     if !opened {
         bail!("a payment does not open");
     }
-    Ok(Parts { decode, verify, agree, open })
+    Ok(StepTimes { decode, verify, agree, open })
 }
 
 /// Persists the bank's outputs as the bank thread does, and adds the time taken to `stages`.

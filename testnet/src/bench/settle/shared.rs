@@ -28,7 +28,7 @@ use tokio::sync::mpsc;
 use tokio_postgres::Client;
 
 /// Gateway counts and routing strategies to measure. The first is the baseline.
-pub(super) const AT_ONCE: [(usize, Routing); 5] = [
+pub(super) const GATEWAY_CONFIGS: [(usize, Routing); 5] = [
     (1, Routing::Any),
     (2, Routing::Any),
     (4, Routing::Any),
@@ -38,7 +38,7 @@ pub(super) const AT_ONCE: [(usize, Routing); 5] = [
 /// Default number of runs per configuration. The median is reported.
 pub(super) const RUNS: u32 = 3;
 /// Number of events per commit when populating an empty database.
-const FOUNDED_AT_ONCE: usize = 4_096;
+const INITIAL_EVENTS_PER_COMMIT: usize = 4_096;
 /// Capacity of the queue of record batches awaiting publication, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
 
@@ -127,9 +127,9 @@ pub(super) struct Gateways<'a> {
     batch: usize,
     items: Vec<Vec<u8>>,
     /// Initial journal events, which enrol and fund every payer.
-    founding: Vec<Event>,
+    initial_events: Vec<Event>,
     runtime: Runtime,
-    done: Shared,
+    results: Shared,
 }
 
 impl<'a> Gateways<'a> {
@@ -145,7 +145,7 @@ impl<'a> Gateways<'a> {
         batch: usize,
     ) -> Result<Self> {
         let payments = world.items.len() / batch * batch;
-        let (items, _) = world.signers().sign(&world.habits(0, payments, false))?;
+        let (items, _) = world.signers().sign(&world.fixed_payee_plan(0, payments, false))?;
         let founding = {
             let dir = tempfile::tempdir_in(dir).context("cannot make a directory for the store")?;
             let (_, journal) = world.start(&dir.path().join("journal"))?;
@@ -161,10 +161,10 @@ impl<'a> Gateways<'a> {
             server: version.context("the server's version")?,
             batch,
             payments,
-            by_gateways: AT_ONCE.map(untried).into(),
+            by_gateways: GATEWAY_CONFIGS.map(untried).into(),
             ..Shared::default()
         };
-        Ok(Self { server, world, batch, items, founding, runtime, done })
+        Ok(Self { server, world, batch, items, initial_events: founding, runtime, results: done })
     }
 
     /// Settles all payments, pre-verified, in an emptied database, using entry `at` of
@@ -175,7 +175,7 @@ impl<'a> Gateways<'a> {
     /// as findings instead.
     pub(super) fn run(&mut self, at: usize, say: impl Fn(&str)) -> Result<()> {
         check_interrupted()?;
-        let (gateways, routing) = AT_ONCE[at];
+        let (gateways, routing) = GATEWAY_CONFIGS[at];
         let queues = if routing == Routing::ByPayer { gateways } else { 1 };
         let prepare = |queue| {
             // `World::fixed_payee_plan` assigns payers round-robin.
@@ -186,7 +186,7 @@ impl<'a> Gateways<'a> {
         let split = self.settle(gateways, (0..queues).map(prepare).collect::<Result<_>>()?)?;
         let (routing, per_s) = (routing.name(), split.per_s());
         say(&format!("PostgreSQL, gateways: {gateways} ({routing}), {per_s} payments a second"));
-        self.done.by_gateways[at].runs.push(split);
+        self.results.by_gateways[at].runs.push(split);
         Ok(())
     }
 
@@ -199,14 +199,14 @@ impl<'a> Gateways<'a> {
         let submissions = self.items.chunks(self.batch).map(decode).collect();
         let per_s = self.settle(1, vec![submissions])?.per_s();
         say(&format!("PostgreSQL, with signatures, {per_s} payments a second"));
-        Ok(Shared { with_signatures: per_s, ..self.done })
+        Ok(Shared { with_signatures: per_s, ..self.results })
     }
 
     /// Runs the gateways until every submission is acknowledged, then audits the journal. `queues`
     /// has either one queue shared by all gateways, or one per gateway.
     fn settle(&mut self, gateways: usize, queues: Vec<Vec<Submission>>) -> Result<Split> {
         let payments = queues.iter().flatten().map(Submission::len).sum::<usize>() as u64;
-        let (journal, address) = self.found()?;
+        let (journal, address) = self.reset_database()?;
         let network = self.world.network();
         let (mut banks, mut tasks, mut stores) = (Vec::new(), Vec::new(), Vec::new());
         for _ in 0..gateways {
@@ -225,7 +225,7 @@ impl<'a> Gateways<'a> {
         let postgres_before = family_cpu(self.server.pid())?;
         let (cpu_before_ns, from) = (process_ns(), Instant::now());
         let served = banks.chunks(gateways / queues.len()).zip(queues);
-        let loads = try_join_all(served.map(|(banks, queue)| load::hand_out(banks, queue)));
+        let loads = try_join_all(served.map(|(banks, queue)| load::distribute(banks, queue)));
         let answered: u64 = self.runtime.block_on(loads)?.into_iter().sum();
         let split = Split {
             payments,
@@ -249,45 +249,45 @@ impl<'a> Gateways<'a> {
         let (bank, _) = load_bank(&journal, network, BANK)?;
         let held = Some((bank.events(), bank.journal_head()));
         let audited = audit(&*journal, network.id(), BANK, held)?;
-        self.done.findings.extend(audited.findings);
+        self.results.findings.extend(audited.findings);
         if audited.report.settled != payments {
-            self.done.findings.push(format!(
+            self.results.findings.push(format!(
                 "{payments} payments were answered, {} are settled in PostgreSQL",
                 audited.report.settled
             ));
         }
-        Ok(Split { events: bank.events() - self.founding.len() as u64, ..split })
+        Ok(Split { events: bank.events() - self.initial_events.len() as u64, ..split })
     }
 
     /// Empties the database and writes the initial events that enrol every payer.
-    fn found(&self) -> Result<(Arc<dyn JournalStore>, Address)> {
+    fn reset_database(&self) -> Result<(Arc<dyn JournalStore>, Address)> {
         let id = self.world.network().id();
         let client = self.runtime.block_on(self.server.connect())?;
-        self.runtime.block_on(empty(&client))?;
+        self.runtime.block_on(drop_schema(&client))?;
         let host = self.server.dir().to_string_lossy().replace('/', "%2F");
         let address = Address::parse(&format!("postgres://hundi@{host}/postgres"));
         let address = address.context("the server's address")?;
         Postgres::migrate(&address, Options::default(), id)?;
         let journal: Arc<dyn JournalStore> =
             Arc::new(Postgres::open(&address, Options::default(), id)?);
-        for events in self.founding.chunks(FOUNDED_AT_ONCE) {
+        for events in self.initial_events.chunks(INITIAL_EVENTS_PER_COMMIT) {
             let known = events.first().map_or(0, |event| event.number - 1);
             ensure!(journal.begin(known)?.is_empty(), "the database is not empty");
             journal.append(&Unit { events: events.to_vec(), ..Unit::default() })?;
         }
-        self.runtime.block_on(settle_down(&client))?;
+        self.runtime.block_on(flush_database(&client))?;
         Ok((journal, address))
     }
 }
 
 /// Drops all tables, so that leftovers from one run do not slow the next.
-async fn empty(client: &Client) -> Result<()> {
+async fn drop_schema(client: &Client) -> Result<()> {
     let anew = "DROP SCHEMA public CASCADE; CREATE SCHEMA public";
     client.batch_execute(anew).await.context("an empty database")
 }
 
 /// Vacuums and checkpoints the database, so that background writes do not distort the measurement.
-async fn settle_down(client: &Client) -> Result<()> {
+async fn flush_database(client: &Client) -> Result<()> {
     client.batch_execute("VACUUM ANALYZE").await?;
     client.batch_execute("CHECKPOINT").await?;
     Ok(())

@@ -45,9 +45,9 @@ impl Split {
             "ratio": ratio(self.per_s()),
             "events": self.events,
             "payments_per_turn": self.payments / turns.max(1),
-            "catching_up_us": each(self.held(|lock| lock.catching_up)),
-            "deciding_us": each(self.held(|lock| lock.deciding)),
-            "committing_us": each(self.held(|lock| lock.committing)),
+            "catching_up_us": each(self.lock_time(|lock| lock.catching_up)),
+            "deciding_us": each(self.lock_time(|lock| lock.deciding)),
+            "committing_us": each(self.lock_time(|lock| lock.committing)),
             "hand_over_us": each(self.hand_over()),
             "gateways_cpu_us": each(self.gateways_cpu),
             "postgres_cpu_us": each(self.postgres_cpu),
@@ -60,13 +60,13 @@ impl Split {
         })
     }
 
-    fn held(&self, phase: impl Fn(&LockTimes) -> Duration) -> Duration {
+    fn lock_time(&self, phase: impl Fn(&LockTimes) -> Duration) -> Duration {
         self.locks.iter().map(phase).sum()
     }
 
     /// Returns the time spent passing the write lock between gateways, when none was using it.
     fn hand_over(&self) -> Duration {
-        self.wall.saturating_sub(self.held(|it| it.catching_up + it.deciding + it.committing))
+        self.wall.saturating_sub(self.lock_time(|it| it.catching_up + it.deciding + it.committing))
     }
 
     /// Returns the throughput at which this run's CPU cost would saturate every core.
@@ -81,7 +81,7 @@ impl Split {
     fn lock_bound(&self, one: &Self) -> u64 {
         let followers = u32::try_from(self.locks.len().saturating_sub(1)).unwrap_or(u32::MAX);
         let replay = self.gateways_cpu.saturating_sub(one.gateways_cpu).checked_div(followers);
-        self.rate(one.held(|it| it.deciding + it.committing) + replay.unwrap_or_default())
+        self.rate(one.lock_time(|it| it.deciding + it.committing) + replay.unwrap_or_default())
     }
 
     fn rate(&self, time: Duration) -> u64 {
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_follow_from_the_split() {
+    fn breakdown_yields_expected_throughput_bounds() {
         let one = run(1, 25, [0, 8, 12], [15, 20]);
         let row = run(4, 50, [4, 3, 5], [30, 20]).to_json(&one, 2);
         assert_eq!((&row["per_s"], &row["ratio"]), (&json!(20_000), &json!(0.5)));
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn cpu_time_is_that_of_a_process_and_its_children() {
+    fn cpu_ticks_match_process_or_child() {
         let stat = "12 (a) b) S 7 12 12 0 -1 4194304 90 0 0 0 1 20 300 4000 20 0 1 0";
         assert_eq!([12, 7, 1].map(|pid| family_ticks(stat, pid)), [Some(4_321), Some(4_321), None]);
     }

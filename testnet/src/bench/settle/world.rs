@@ -59,7 +59,7 @@ pub struct World {
 
 /// A payment to be signed.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Planned {
+pub(super) struct PlannedPayment {
     /// Index of the payer.
     pub(super) payer: usize,
     /// Index of the payee.
@@ -69,7 +69,7 @@ pub(super) struct Planned {
 }
 
 /// A signed payment: its index in the plan, its encoding and its signature data.
-type Placed = (usize, Vec<u8>, Claim);
+type SignedPayment = (usize, Vec<u8>, Claim);
 
 impl World {
     /// Enrols `authors` customers at a bank stored under `dir`. Signs one warm-up payment for each
@@ -96,12 +96,17 @@ impl World {
 
     /// Plans `payments` payments starting at index `from`. Each payer always pays the next customer
     /// or, if `hot` is set, customer 0.
-    pub(super) fn habits(&self, from: usize, payments: usize, hot: bool) -> Vec<Planned> {
+    pub(super) fn fixed_payee_plan(
+        &self,
+        from: usize,
+        payments: usize,
+        hot: bool,
+    ) -> Vec<PlannedPayment> {
         let authors = self.authors.len();
         let pay = |at: usize| {
             let payer = if hot { 1 + at % (authors - 1) } else { at % authors };
             let payee = if hot { 0 } else { (payer + 1) % authors };
-            Planned { payer, payee, minor: 1 }
+            PlannedPayment { payer, payee, minor: 1 }
         };
         (from..from + payments).map(pay).collect()
     }
@@ -160,11 +165,11 @@ pub(super) fn secrets() -> hundi_people::Bank {
 }
 
 /// Derives 32 pseudorandom bytes from a seed and a stream number.
-fn bytes_of(seed: u64, number: u64) -> [u8; 32] {
-    let mut dice = ChaCha8Rng::seed_from_u64(seed);
-    dice.set_stream(number + 1);
+fn random_bytes(seed: u64, number: u64) -> [u8; 32] {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    rng.set_stream(number + 1);
     let mut bytes = [0; 32];
-    dice.fill_bytes(&mut bytes);
+    rng.fill_bytes(&mut bytes);
     bytes
 }
 
@@ -179,7 +184,7 @@ fn enrol(network: &Network, dir: &Path, phones: &[Person]) -> Result<Bank> {
         check_interrupted()?;
         let mut inputs = Vec::with_capacity(4 * phones.len());
         for (number, phone) in (first..).zip(phones) {
-            inputs.extend(joining(number, phone));
+            inputs.extend(enrolment_inputs(number, phone));
         }
         append(&mut bank, &journal, &keys, inputs)?;
     }
@@ -188,7 +193,7 @@ fn enrol(network: &Network, dir: &Path, phones: &[Person]) -> Result<Bank> {
 
 /// Returns the bank inputs that open an account, enrol the phone, fund it and issue its spending
 /// grant.
-fn joining(number: u128, phone: &Person) -> [Input; 4] {
+fn enrolment_inputs(number: u128, phone: &Person) -> [Input; 4] {
     let customer = CustomerId(number.to_be_bytes());
     let (currency, amount) = (rupees(), amount(LIMIT_MINOR));
     let (key, sealing) = (phone.author.key, phone.sealing.public());
@@ -206,7 +211,7 @@ fn joining(number: u128, phone: &Person) -> [Input; 4] {
 fn append(bank: &mut Bank, journal: &Embedded, keys: &Keys, inputs: Vec<Input>) -> Result<()> {
     let mut unit = Unit::default();
     for input in inputs {
-        let outputs = bank.handle(now(), bytes_of(0, bank.events()), input, keys)?;
+        let outputs = bank.handle(now(), random_bytes(0, bank.events()), input, keys)?;
         unit.events.extend(outputs.events);
         unit.records.extend(outputs.records);
     }
@@ -219,17 +224,17 @@ pub(super) fn now() -> u64 {
 }
 
 /// Plans one payment by each payer, followed by `payments` payments by random payers.
-fn plan(seed: u64, authors: usize, payments: usize) -> Vec<Planned> {
-    let mut dice = ChaCha8Rng::seed_from_u64(seed);
+fn plan(seed: u64, authors: usize, payments: usize) -> Vec<PlannedPayment> {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let payees = Zipf::new(authors);
-    let mut draw = |below: u64| dice.next_u64() % below.max(1);
+    let mut draw = |below: u64| rng.next_u64() % below.max(1);
     let planned = |at| {
         let drawn = usize::try_from(draw(authors as u64)).unwrap_or(0);
         let payer = if at < authors { at } else { drawn };
         let payee = payees.at(draw(payees.total()));
         // Avoid self-payments by paying the next customer instead.
         let payee = if payee == payer { (payee + 1) % authors } else { payee };
-        Planned { payer, payee, minor: 1 + draw(PAYMENT_MINOR_MAX) }
+        PlannedPayment { payer, payee, minor: 1 + draw(PAYMENT_MINOR_MAX) }
     };
     (0..authors + payments).map(planned).collect()
 }
@@ -262,7 +267,7 @@ impl Zipf {
 
 fn phones(network: &Network, seed: u64, authors: usize) -> Vec<Person> {
     let sealing = secrets().sealing().public();
-    let phone = |at: usize| Person::of_seed(network.id(), sealing, bytes_of(seed, at as u64));
+    let phone = |at: usize| Person::of_seed(network.id(), sealing, random_bytes(seed, at as u64));
     (0..authors).map(phone).collect()
 }
 
@@ -289,10 +294,10 @@ impl Signers {
     ///
     /// # Errors
     /// Fails if a signing thread panics, or on interruption.
-    pub(super) fn sign(&mut self, plan: &[Planned]) -> Result<(Vec<Vec<u8>>, Vec<Claim>)> {
+    pub(super) fn sign(&mut self, plan: &[PlannedPayment]) -> Result<(Vec<Vec<u8>>, Vec<Claim>)> {
         let Self { payees, shares } = self;
         let payees = &*payees;
-        let signed: Result<Vec<Vec<Placed>>> = std::thread::scope(|scope| {
+        let signed: Result<Vec<Vec<SignedPayment>>> = std::thread::scope(|scope| {
             let workers: Vec<_> = shares
                 .iter_mut()
                 .map(|share| scope.spawn(move || sign_share(share, payees, plan)))
@@ -300,7 +305,7 @@ impl Signers {
             let died = |_| anyhow!("a signing thread died");
             workers.into_iter().map(|worker| worker.join().map_err(died)?).collect()
         });
-        let mut signed: Vec<Placed> = signed?.into_iter().flatten().collect();
+        let mut signed: Vec<SignedPayment> = signed?.into_iter().flatten().collect();
         signed.sort_unstable_by_key(|(at, ..)| *at);
         Ok(signed.into_iter().map(|(_, item, claim)| (item, claim)).unzip())
     }
@@ -309,8 +314,8 @@ impl Signers {
 fn sign_share(
     share: &mut [(usize, Person)],
     payees: &[Payee],
-    plan: &[Planned],
-) -> Result<Vec<Placed>> {
+    plan: &[PlannedPayment],
+) -> Result<Vec<SignedPayment>> {
     let mut signed = Vec::new();
     for (at, planned) in plan.iter().enumerate() {
         // Each partition is sorted by payer index.
@@ -331,7 +336,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn the_first_payee_is_paid_most() {
+    fn zipf_weights_are_inverse_to_rank() {
         let zipf = Zipf::new(4);
         let quarter = ZIPF_SCALE / 12;
         // The weights are in the ratio 12 : 6 : 4 : 3.
@@ -343,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn one_seed_makes_one_world_and_nobody_pays_itself() {
+    fn payments_are_deterministic_without_self_payments() {
         let dir = tempfile::tempdir().unwrap();
         let world = |name: &str, seed| World::new(&dir.path().join(name), seed, 5, 40).unwrap();
         let (one, same, other) = (world("a", 7), world("b", 7), world("c", 8));

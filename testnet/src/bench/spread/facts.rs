@@ -54,7 +54,7 @@ const LOSS_COLUMNS: [&str; 10] = [
 
 /// Accumulated results of the propagation benchmark.
 #[derive(Debug, Default)]
-pub(super) struct Facts {
+pub(super) struct Results {
     /// One row per network configuration, in order.
     rows: Vec<Row>,
     /// The worst loss for each partition count and spending pattern.
@@ -62,7 +62,7 @@ pub(super) struct Facts {
     expectations: Expectations,
 }
 
-impl Facts {
+impl Results {
     pub(super) fn add_row(&mut self, row: Row) {
         let name = row.name();
         let goal_ms = match (row.setting.links, row.setting.shape) {

@@ -5,9 +5,9 @@ use crate::sim::spread::{Links, Setting, Spread, Traffic, Wave};
 use serde::Serialize;
 
 /// Coverage levels whose times are reported, in percent of all nodes.
-const PARTS: [u64; 4] = [50, 90, 99, 100];
+const COVERAGE_PERCENTS: [u64; 4] = [50, 90, 99, 100];
 /// Coverage levels plotted on the curve, in percent of all nodes.
-const CURVE: [u64; 13] = [1, 5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 99, 100];
+const CURVE_PERCENTS: [u64; 13] = [1, 5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 99, 100];
 
 /// Propagation times of one kind of record.
 #[derive(Clone, Debug, Serialize)]
@@ -31,12 +31,12 @@ impl Reach {
             let until: Option<Vec<u64>> = waves.iter().map(|wave| wave.until(percent)).collect();
             until.map(|until| Percentiles::of(until.into_iter()))
         };
-        let curve = CURVE.into_iter().filter_map(|it| Some((at(it)?.p50, it))).collect();
+        let curve = CURVE_PERCENTS.into_iter().filter_map(|it| Some((at(it)?.p50, it))).collect();
         Self {
             waves: waves.len() as u64,
             unfinished: waves.iter().filter(|wave| wave.until(100).is_none()).count() as u64,
-            p50_ms: PARTS.map(|part| at(part).map(|it| it.p50)),
-            p95_ms: PARTS.map(|part| at(part).map(|it| it.p95)),
+            p50_ms: COVERAGE_PERCENTS.map(|part| at(part).map(|it| it.p50)),
+            p95_ms: COVERAGE_PERCENTS.map(|part| at(part).map(|it| it.p95)),
             curve,
         }
     }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::json;
 
 /// The reference run to which the CPU target applies: (phones, simulated minutes).
-const VILLAGE: (u32, u32) = (200, 60);
+const REFERENCE_RUN: (u32, u32) = (200, 60);
 /// Minimum number of payments in the reference run.
 const PAYMENTS_MIN: u64 = 1_000;
 /// Minimum number of radio contacts in the reference run.
@@ -125,19 +125,19 @@ impl Row {
 
 /// Accumulated results of the simulator cost benchmark.
 #[derive(Debug, Default)]
-pub(super) struct Facts {
+pub(super) struct Results {
     rows: Vec<Row>,
     expectations: Expectations,
 }
 
-impl Facts {
+impl Results {
     pub(super) fn add(&mut self, row: Row) {
         let name = format!("{} phones", row.nodes);
         let violated = u64::from(row.violation.is_some());
         self.expectations.at_most(format!("{name}: violations"), violated, 0);
         let memory = format!("{name}: memory, bytes");
         self.expectations.at_most(memory, row.peak_bytes, MEMORY_BYTES_MAX);
-        if (row.nodes, row.minutes) == VILLAGE {
+        if (row.nodes, row.minutes) == REFERENCE_RUN {
             let payments = format!("{name}: payments");
             self.expectations.at_least(payments, row.payments, PAYMENTS_MIN);
             let contacts = format!("{name}: contacts");

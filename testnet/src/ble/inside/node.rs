@@ -24,7 +24,7 @@ pub(super) struct Node {
 
 /// Result of a `hundi pay` command.
 #[derive(Clone, Debug)]
-pub(super) struct Paid {
+pub(super) struct PayResult {
     pub(super) id: String,
     pub(super) state: String,
     /// Time from issuing the command to the response.
@@ -34,12 +34,12 @@ pub(super) struct Paid {
 }
 
 #[derive(Deserialize)]
-struct Asked {
+struct RequestOutput {
     uri: String,
 }
 
 #[derive(Deserialize)]
-struct State {
+struct PayOutput {
     id: String,
     state: String,
 }
@@ -77,7 +77,7 @@ impl Node {
     }
 
     /// Posts a request to the daemon's local API, and discards the response.
-    pub(super) fn tell(&self, path: &str, body: &Value) -> Result<()> {
+    pub(super) fn post(&self, path: &str, body: &Value) -> Result<()> {
         let _taken: Value = self.process.client().post(path, body)?;
         Ok(())
     }
@@ -90,7 +90,7 @@ impl Node {
         Ok(self.status()?["author"].clone())
     }
 
-    pub(super) fn listens(&self) -> Result<String> {
+    pub(super) fn listen_address(&self) -> Result<String> {
         let address = crate::town::process::first_listening(self.process.client())?;
         Ok(address.to_string())
     }
@@ -112,21 +112,21 @@ impl Node {
 
     /// Creates a payment request to be paid over Bluetooth. Returns the URI that the payer scans.
     pub(super) fn request(&self, amount: &str) -> Result<String> {
-        self.ask(&["request", amount, "--memo", "tea", "--ble"])
+        self.create_request(&["request", amount, "--memo", "tea", "--ble"])
     }
 
     /// Creates a payment request without advertising it over Bluetooth.
     pub(super) fn request_by_network(&self, amount: &str) -> Result<String> {
-        self.ask(&["request", amount, "--memo", "tea"])
+        self.create_request(&["request", amount, "--memo", "tea"])
     }
 
-    fn ask(&self, args: &[&str]) -> Result<String> {
-        let asked: Asked = run_json(&self.program, &self.dir, args)?;
+    fn create_request(&self, args: &[&str]) -> Result<String> {
+        let asked: RequestOutput = run_json(&self.program, &self.dir, args)?;
         Ok(asked.uri)
     }
 
     /// Runs `hundi pay`. A refusal by the payee is a normal result, not an error.
-    pub(super) fn pay(&self, uri: &str, wait_s: u64) -> Result<Paid> {
+    pub(super) fn pay(&self, uri: &str, wait_s: u64) -> Result<PayResult> {
         let start = Instant::now();
         let mut command = Command::new(&self.program);
         command.arg("--dir").arg(&self.dir).args(["--json", "pay", uri, "--wait"]);
@@ -134,20 +134,20 @@ impl Node {
         let output = output.context("cannot start hundi")?;
         let took = start.elapsed();
         let said = String::from_utf8_lossy(&output.stderr);
-        let state: State = serde_json::from_slice(&output.stdout)
+        let state: PayOutput = serde_json::from_slice(&output.stdout)
             .with_context(|| format!("{} could not pay: {}", self.name, said.trim()))?;
-        Ok(Paid { id: state.id, state: state.state, took, attempts: 1 })
+        Ok(PayResult { id: state.id, state: state.state, took, attempts: 1 })
     }
 
     /// Pays, retrying as the CLI advises users to, and fails unless the payee's receipt arrives.
-    pub(super) fn pay_received(&self, uri: &str) -> Result<Paid> {
-        let paid = self.pay_answered(uri)?;
+    pub(super) fn pay_received(&self, uri: &str) -> Result<PayResult> {
+        let paid = self.pay_with_retries(uri)?;
         ensure!(paid.state == "received", "{}: {}", self.name, paid.state);
         Ok(paid)
     }
 
     /// Retries a payment until the payee accepts or refuses it.
-    fn pay_answered(&self, uri: &str) -> Result<Paid> {
+    fn pay_with_retries(&self, uri: &str) -> Result<PayResult> {
         let start = Instant::now();
         let mut attempts = 0;
         loop {
@@ -156,7 +156,7 @@ impl Node {
             let took = start.elapsed();
             let state = &paid.state;
             if state == "received" || state == "refused" {
-                return Ok(Paid { took, attempts, ..paid });
+                return Ok(PayResult { took, attempts, ..paid });
             }
             ensure!(took < PATIENCE, "{}: {state} after {attempts} attempts", self.name);
         }
@@ -164,7 +164,7 @@ impl Node {
 
     /// Pays once, then waits for the response without retrying. A payee that has stopped
     /// advertising the request responds during a normal mesh sync, which another scan would block.
-    pub(super) fn pay_once(&self, uri: &str) -> Result<Paid> {
+    pub(super) fn pay_once(&self, uri: &str) -> Result<PayResult> {
         let start = Instant::now();
         let mut paid = self.pay(uri, SEARCH_S + 5)?;
         until(|| {
@@ -173,7 +173,7 @@ impl Node {
             Ok(paid.state == "received" || paid.state == "refused")
         })
         .with_context(|| format!("{}: no answer", self.name))?;
-        Ok(Paid { took: start.elapsed(), ..paid })
+        Ok(PayResult { took: start.elapsed(), ..paid })
     }
 
     pub(super) fn stop(mut self) -> Result<()> {

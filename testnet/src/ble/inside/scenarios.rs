@@ -10,37 +10,37 @@ mod driver;
 mod foreign;
 
 use super::super::Machine;
-use super::node::{Node, Paid};
-use super::{Guest, Seen, last_logged, restart_bluetoothd};
+use super::node::{Node, PayResult};
+use super::{Guest, Observations, last_logged, restart_bluetoothd};
 use anyhow::{Result, ensure};
 use std::time::SystemTime;
 
 /// Log text that the payer's Bluetooth driver writes when it connects.
-const CONNECTED: &str = "owner::connections: a connection ";
+const CONNECTED_LOG: &str = "owner::connections: a connection ";
 
 /// A scenario's entry point.
-type Play = fn(&mut Guest) -> Result<Seen>;
+type ScenarioFn = fn(&mut Guest) -> Result<Observations>;
 
 /// Returns a machine's scenarios with their names.
-pub(super) fn of(machine: Machine) -> &'static [(&'static str, Play)] {
+pub(super) fn for_machine(machine: Machine) -> &'static [(&'static str, ScenarioFn)] {
     match machine {
         Machine::Pair => PAIR,
         Machine::Crowd => CROWD,
     }
 }
 
-const CROWD: &[(&str, Play)] = &[("three-at-once", crowd::three)];
+const CROWD: &[(&str, ScenarioFn)] = &[("three-at-once", crowd::three_payers)];
 
-const PAIR: &[(&str, Play)] = &[
+const PAIR: &[(&str, ScenarioFn)] = &[
     ("pay-l2cap", |guest| pay(guest, &[])),
     ("pay-gatt", air::pay_discoverable),
     ("refusal", refusal),
     ("strangers-sync", strangers),
     ("traveller", traveller),
     ("double-spend", cheat::double_spend),
-    ("payee-vanishes-first", |guest| cut::vanish(guest, cut::When::First)),
-    ("payee-vanishes-middle", |guest| cut::vanish(guest, cut::When::Middle)),
-    ("payee-vanishes-last", |guest| cut::vanish(guest, cut::When::Last)),
+    ("payee-vanishes-first", |guest| cut::kill_payee(guest, cut::KillPoint::First)),
+    ("payee-vanishes-middle", |guest| cut::kill_payee(guest, cut::KillPoint::Middle)),
+    ("payee-vanishes-last", |guest| cut::kill_payee(guest, cut::KillPoint::Last)),
     ("payee-restarts", cut::restarts),
     ("bluetoothd-killed", |guest| cut::interrupted(guest, || restart_bluetoothd(None))),
     ("adapter-off", |guest| cut::interrupted(guest, foreign::switch_off_and_on)),
@@ -51,16 +51,16 @@ const PAIR: &[(&str, Play)] = &[
     ("eatt-off", |guest| eatt(guest, 1)),
     ("eatt-on", eatt_on),
     ("intervals", air::intervals),
-    ("floor", |guest| driver::measures(guest, &["floor", &guest.payments.to_string()])),
-    ("times-l2cap", |guest| times(guest, "l2cap", "mira", &[])),
-    ("times-gatt", |guest| times(guest, "gatt", "sita", &["--gatt-only"])),
-    ("goodput", |guest| driver::measures(guest, &["goodput"])),
+    ("floor", |guest| driver::run_measurement(guest, &["floor", &guest.payments.to_string()])),
+    ("times-l2cap", |guest| time_payments(guest, "l2cap", "mira", &[])),
+    ("times-gatt", |guest| time_payments(guest, "gatt", "sita", &["--gatt-only"])),
+    ("goodput", |guest| driver::run_measurement(guest, &["goodput"])),
     ("bank-settles", bank::settles),
 ];
 
 /// Pays a QR code request over Bluetooth with no network, and checks that both devices show it as
 /// received.
-fn pay(guest: &mut Guest, more: &[&str]) -> Result<Seen> {
+fn pay(guest: &mut Guest, more: &[&str]) -> Result<Observations> {
     let (payer, payee) = guest.pair(more)?;
     let paid = payer.pay_received(&payee.request("12.50")?)?;
     let row = payee.row(&paid.id)?;
@@ -74,7 +74,7 @@ fn pay(guest: &mut Guest, more: &[&str]) -> Result<Seen> {
 
 /// Checks that the second payer of an already paid request gets a signed refusal. The first pays
 /// over the network, so that the request is still advertised over Bluetooth.
-fn refusal(guest: &mut Guest) -> Result<Seen> {
+fn refusal(guest: &mut Guest) -> Result<Observations> {
     let payee = guest.start("ravi", "hci0", &[])?;
     let uri = payee.request("3.00")?;
     let first = pay_by_network(guest, &payee, &uri, "asha")?;
@@ -89,14 +89,14 @@ fn refusal(guest: &mut Guest) -> Result<Seen> {
 
 /// Pays a request over the network. Returns the payer's node, still running and connected.
 fn pay_by_network(guest: &mut Guest, payee: &Node, uri: &str, payer: &'static str) -> Result<Node> {
-    let payer = guest.start_plain(payer, &["--reach", &payee.listens()?])?;
-    payee.tell("/v1/reach", &serde_json::json!({ "reach": [payer.listens()?] }))?;
+    let payer = guest.start_node(payer, &["--reach", &payee.listen_address()?])?;
+    payee.post("/v1/reach", &serde_json::json!({ "reach": [payer.listen_address()?] }))?;
     guest.accepted.push(payer.pay_received(uri)?.id);
     Ok(payer)
 }
 
 /// Checks that two devices that have never been in contact sync their records over Bluetooth.
-fn strangers(guest: &mut Guest) -> Result<Seen> {
+fn strangers(guest: &mut Guest) -> Result<Observations> {
     let one = guest.start("ravi", "hci0", &[])?;
     let uri = one.request_by_network("1.00")?;
     pay_by_network(guest, &one, &uri, "asha")?.stop()?;
@@ -113,7 +113,7 @@ fn strangers(guest: &mut Guest) -> Result<Seen> {
 
 /// Checks that a payment by a visitor from another village reaches the shop's neighbour after the
 /// visitor has left.
-fn traveller(guest: &mut Guest) -> Result<Seen> {
+fn traveller(guest: &mut Guest) -> Result<Observations> {
     let shop = guest.start("ravi", "hci0", &["--village", "Rampur"])?;
     let traveller = guest.start("mira", "hci1", &["--village", "Sitapur"])?;
     guest.accepted.push(traveller.pay_received(&shop.request("2.00")?)?.id);
@@ -130,8 +130,8 @@ fn traveller(guest: &mut Guest) -> Result<Seen> {
 
 /// Makes three payments with `count` ATT channels (EATT). With several channels, notifications can
 /// arrive out of order.
-fn eatt(guest: &mut Guest, count: u32) -> Result<Seen> {
-    restart_bluetoothd(Some(&channels(count)))?;
+fn eatt(guest: &mut Guest, count: u32) -> Result<Observations> {
+    restart_bluetoothd(Some(&channels_config(count)))?;
     let (payer, payee) = guest.pair(&["--gatt-only"])?;
     for _ in 0..3 {
         let paid = payer.pay_received(&payee.request("1.00")?)?;
@@ -144,28 +144,33 @@ fn eatt(guest: &mut Guest, count: u32) -> Result<Seen> {
 
 /// Tests three ATT channels, the default before BlueZ 5.67, then restores the single channel that
 /// the other scenarios use.
-fn eatt_on(guest: &mut Guest) -> Result<Seen> {
+fn eatt_on(guest: &mut Guest) -> Result<Observations> {
     let seen = eatt(guest, 3);
-    restart_bluetoothd(Some(&channels(1)))?;
+    restart_bluetoothd(Some(&channels_config(1)))?;
     seen
 }
 
 /// Returns a BlueZ configuration with `count` ATT channels.
-fn channels(count: u32) -> String {
+fn channels_config(count: u32) -> String {
     format!("[GATT]\nChannels = {count}\n")
 }
 
 /// Times consecutive payments, each on a new session and connection. Each transport uses a
 /// different payer, because a device can make only 64 payments without reaching the bank. Restarts
 /// `bluetoothd` first, so that its cache of earlier devices does not affect the times.
-fn times(guest: &mut Guest, bearer: &str, payer: &'static str, more: &[&str]) -> Result<Seen> {
+fn time_payments(
+    guest: &mut Guest,
+    bearer: &str,
+    payer: &'static str,
+    more: &[&str],
+) -> Result<Observations> {
     restart_bluetoothd(None)?;
     let payee = guest.start("ravi", "hci0", more)?;
     let payer = guest.start(payer, "hci1", more)?;
     let (mut cold, mut warm) = (Vec::new(), Vec::new());
     for _ in 0..guest.payments {
-        let Paid { id, took, attempts, .. } = payer.pay_received(&payee.request("1.00")?)?;
-        let connected = last_logged(payer.log(), CONNECTED)?;
+        let PayResult { id, took, attempts, .. } = payer.pay_received(&payee.request("1.00")?)?;
+        let connected = last_logged(payer.log(), CONNECTED_LOG)?;
         let since = SystemTime::now().duration_since(connected).unwrap_or_default();
         guest.accepted.push(id);
         let [took, since] = [took, since].map(|one| one.as_millis() as u64);
@@ -175,8 +180,8 @@ fn times(guest: &mut Guest, bearer: &str, payer: &'static str, more: &[&str]) ->
     }
     payer.stop()?;
     payee.stop()?;
-    let mut seen = Seen::from(format!("{} payments", cold.len()));
-    seen.spread(&format!("{bearer}_from_command"), cold.into_iter());
-    seen.spread(&format!("{bearer}_from_connection"), warm.into_iter());
+    let mut seen = Observations::from(format!("{} payments", cold.len()));
+    seen.record_percentiles(&format!("{bearer}_from_command"), cold.into_iter());
+    seen.record_percentiles(&format!("{bearer}_from_connection"), warm.into_iter());
     Ok(seen)
 }

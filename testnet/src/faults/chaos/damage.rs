@@ -2,8 +2,8 @@
 //! stopped process's store. The process must then either refuse to start and name the damaged
 //! store, or start with all acknowledged data. It must never panic or silently lose data.
 
-use super::facts::Facts;
-use super::town::{DEVICES, Town};
+use super::facts::Results;
+use super::town::{Cluster, DEVICES};
 use crate::town::answers::{Audit, History};
 use crate::town::process::{Process, Starting, check_interrupted};
 use crate::town::progress::Progress;
@@ -22,11 +22,11 @@ use std::path::{Path, PathBuf};
 const SECTOR_BYTES: u64 = 512;
 /// Number of payments looked up individually after a corrupted bank starts. The audit counts all of
 /// them.
-const ENTRIES_LOOKED_AT: usize = 64;
+const ENTRIES_CHECKED: usize = 64;
 
 /// Error texts of a clean refusal to start: exit status 1 (failed check) or 3 (missing
 /// prerequisite).
-const STATUSES: [&str; 2] = ["ended with exit status: 1:", "ended with exit status: 3:"];
+const REFUSAL_STATUSES: [&str; 2] = ["ended with exit status: 1:", "ended with exit status: 3:"];
 
 /// A way of corrupting a file.
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +55,7 @@ enum Verdict {
 }
 
 impl Verdict {
-    fn count(self, what: &str, facts: &mut Facts) {
+    fn count(self, what: &str, facts: &mut Results) {
         match self {
             Self::Refused { salvaged, .. } => {
                 facts.refused += 1;
@@ -89,7 +89,7 @@ impl std::fmt::Display for Verdict {
 
 /// The data directories to copy and corrupt, with their expected contents.
 #[derive(Debug)]
-pub(super) struct Homes {
+pub(super) struct DataDirectories {
     /// Each directory with the payment IDs that its history must contain. The gateway's set is
     /// empty.
     homes: Vec<(PathBuf, BTreeSet<String>)>,
@@ -98,10 +98,10 @@ pub(super) struct Homes {
     settled: u64,
 }
 
-impl Homes {
+impl DataDirectories {
     /// Records the expected contents of a still running cluster. `entries` are the payments that
     /// the gateway acknowledged.
-    pub(super) fn new(town: &Town, entries: &[Made]) -> Result<Self> {
+    pub(super) fn new(town: &Cluster, entries: &[Made]) -> Result<Self> {
         let mut homes = Vec::new();
         for device in &town.world.devices {
             let rows = device.history()?.payments.into_iter();
@@ -109,7 +109,7 @@ impl Homes {
         }
         homes.push((town.world.gateway.dir.clone(), BTreeSet::new()));
         let settled = town.world.gateway.intake()?.settled;
-        let entries = entries.iter().rev().take(ENTRIES_LOOKED_AT).cloned().collect();
+        let entries = entries.iter().rev().take(ENTRIES_CHECKED).cloned().collect();
         Ok(Self { homes, programs: town.world.programs(), entries, settled })
     }
 
@@ -118,19 +118,20 @@ impl Homes {
         &self,
         count: u64,
         dir: &Path,
-        dice: &mut ChaCha8Rng,
-        facts: &mut Facts,
+        rng: &mut ChaCha8Rng,
+        facts: &mut Results,
         progress: &Progress,
     ) -> Result<()> {
         for number in 0..count {
             check_interrupted()?;
             // Choose the gateway every other time, because it has two stores.
-            let at = if number % 2 == 0 { DEVICES } else { below(dice, DEVICES as u64) as usize };
+            let at =
+                if number % 2 == 0 { DEVICES } else { random_below(rng, DEVICES as u64) as usize };
             let copy = dir.join(format!("damaged-{number}"));
             copy_dir(&self.homes[at].0, &copy)?;
-            let (store, what) = damage_one(&copy, dice)?;
+            let (store, what) = damage_one(&copy, rng)?;
             facts.corruptions += 1;
-            let verdict = self.judge(at, &copy, &store, facts)?;
+            let verdict = self.start_and_classify(at, &copy, &store, facts)?;
             progress.say(&format!("{what}: {verdict}"));
             verdict.count(&what, facts);
             fs::remove_dir_all(&copy)
@@ -140,14 +141,20 @@ impl Homes {
     }
 
     /// Starts the process on a corrupted copy, and classifies the outcome.
-    fn judge(&self, at: usize, copy: &Path, store: &Path, facts: &mut Facts) -> Result<Verdict> {
+    fn start_and_classify(
+        &self,
+        at: usize,
+        copy: &Path,
+        store: &Path,
+        facts: &mut Results,
+    ) -> Result<Verdict> {
         let is_gateway = at == DEVICES;
         let program = if is_gateway { &self.programs.1 } else { &self.programs.0 };
         let log = copy.join("log");
         let started = Starting::begin(program, copy, &log, &run_args(None))?.finish();
         let whole = match &started {
-            Ok(process) if is_gateway => self.bank_is_whole(process),
-            Ok(process) => is_whole(process, &self.homes[at].1),
+            Ok(process) if is_gateway => self.check_bank_intact(process),
+            Ok(process) => check_device_intact(process, &self.homes[at].1),
             Err(_) => Ok(()),
         };
         let said = fs::read_to_string(&log).unwrap_or_default();
@@ -163,7 +170,7 @@ impl Homes {
                 let last = said.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
                 // A clean refusal has an expected exit status, and its last log line names the
                 // store.
-                let in_order = STATUSES.iter().any(|status| error.contains(status));
+                let in_order = REFUSAL_STATUSES.iter().any(|status| error.contains(status));
                 let named = last.contains(&store.display().to_string());
                 facts.panics += u64::from(panicked);
                 if in_order && named && !panicked {
@@ -176,7 +183,7 @@ impl Homes {
     }
 
     /// Checks that the bank passes its audit and still has every settled payment.
-    fn bank_is_whole(&self, process: &Process) -> Result<()> {
+    fn check_bank_intact(&self, process: &Process) -> Result<()> {
         let audit: Audit = process.client().get("/v1/audit")?;
         ensure!(audit.ok, "the audit finds {:?}", audit.findings);
         ensure!(audit.settled == self.settled, "{} settled of {}", audit.settled, self.settled);
@@ -190,7 +197,7 @@ impl Homes {
 }
 
 /// Checks that the device's history still contains every expected payment.
-fn is_whole(process: &Process, expected: &BTreeSet<String>) -> Result<()> {
+fn check_device_intact(process: &Process, expected: &BTreeSet<String>) -> Result<()> {
     let history: History = process.client().get("/v1/history")?;
     let found: BTreeSet<String> = history.payments.into_iter().map(|row| row.id).collect();
     let missing = expected.difference(&found).count();
@@ -205,19 +212,19 @@ fn is_salvaged(store: &Path) -> bool {
 
 /// Corrupts one random file in one of the stores under `home`. Returns the store's path and a
 /// description of the damage.
-fn damage_one(home: &Path, dice: &mut ChaCha8Rng) -> Result<(PathBuf, String)> {
+fn damage_one(home: &Path, rng: &mut ChaCha8Rng) -> Result<(PathBuf, String)> {
     let stores: Vec<PathBuf> = ["store", "journal"]
         .map(|name| home.join(name))
         .into_iter()
         .filter(|it| it.is_dir())
         .collect();
-    let store = &stores[below(dice, stores.len() as u64) as usize];
-    let part = if below(dice, 2) == 0 { "segments" } else { "index" };
+    let store = &stores[random_below(rng, stores.len() as u64) as usize];
+    let part = if random_below(rng, 2) == 0 { "segments" } else { "index" };
     let files = files(&store.join(part))?;
-    let file = &files[below(dice, files.len() as u64) as usize];
-    let damage = DAMAGES[below(dice, DAMAGES.len() as u64) as usize];
+    let file = &files[random_below(rng, files.len() as u64) as usize];
+    let damage = DAMAGES[random_below(rng, DAMAGES.len() as u64) as usize];
     let bytes = file.metadata().with_context(|| format!("{}", file.display()))?.len();
-    let at = below(dice, bytes.max(1));
+    let at = random_below(rng, bytes.max(1));
     apply(damage, file, at, bytes).with_context(|| format!("cannot damage {}", file.display()))?;
     let name = file.strip_prefix(home).unwrap_or(file).display();
     Ok((store.clone(), format!("{damage:?} of {name} at {at} of {bytes}")))
@@ -260,6 +267,6 @@ fn files(dir: &Path) -> Result<Vec<PathBuf>> {
     Ok(found.into_keys().collect())
 }
 
-fn below(dice: &mut ChaCha8Rng, bound: u64) -> u64 {
-    dice.next_u64() % bound
+fn random_below(rng: &mut ChaCha8Rng, bound: u64) -> u64 {
+    rng.next_u64() % bound
 }

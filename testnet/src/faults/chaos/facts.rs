@@ -13,7 +13,7 @@ pub(super) const BETWEEN_PERCENT_MIN: u64 = 30;
 
 /// Counters collected during a chaos run.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Facts {
+pub(super) struct Results {
     /// Processes killed with SIGKILL under load, one at a time.
     pub(super) kills: u64,
     /// Processes paused with SIGSTOP under load, and resumed.
@@ -67,7 +67,7 @@ pub(super) struct Facts {
     pub(super) failures: Vec<String>,
 }
 
-impl Facts {
+impl Results {
     pub(super) fn expect_kept(&mut self, kept: bool, what: &str) {
         if !kept {
             self.lost += 1;

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 /// Upper bounds of the histogram buckets, in microseconds from sending a request to the kill. One
 /// more bucket holds longer times.
-const ROWS_US: [u64; 9] = [250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000];
+const BUCKETS_US: [u64; 9] = [250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000];
 
 /// State of the victim's latest request at the time of a kill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Instant {
+pub(super) enum KillPhase {
     /// No request was in flight.
     Idle,
     /// A request was in flight, and had not been persisted.
@@ -24,7 +24,7 @@ pub(super) enum Instant {
 
 /// Kill counts in one histogram bucket.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-struct Row {
+struct Bucket {
     before_persist: u64,
     before_acknowledgement: u64,
 }
@@ -33,18 +33,18 @@ struct Row {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Histogram {
     idle: u64,
-    rows: [Row; ROWS_US.len() + 1],
+    rows: [Bucket; BUCKETS_US.len() + 1],
 }
 
 impl Histogram {
     /// Records a kill that came `since` after the interrupted request was sent.
-    pub(super) fn count(&mut self, instant: Instant, since: Duration) {
+    pub(super) fn count(&mut self, instant: KillPhase, since: Duration) {
         let us = u64::try_from(since.as_micros()).unwrap_or(u64::MAX);
-        let row = &mut self.rows[ROWS_US.iter().take_while(|end| us >= **end).count()];
+        let row = &mut self.rows[BUCKETS_US.iter().take_while(|end| us >= **end).count()];
         match instant {
-            Instant::Idle => self.idle += 1,
-            Instant::BeforePersist => row.before_persist += 1,
-            Instant::BeforeAcknowledgement => row.before_acknowledgement += 1,
+            KillPhase::Idle => self.idle += 1,
+            KillPhase::BeforePersist => row.before_persist += 1,
+            KillPhase::BeforeAcknowledgement => row.before_acknowledgement += 1,
         }
     }
 
@@ -55,9 +55,9 @@ impl Histogram {
 
     /// Returns the histogram as JSON. The last bucket's `until_us` is null.
     pub(super) fn to_json(&self) -> Value {
-        let ends = ROWS_US.iter().map(Some).chain([None]);
+        let ends = BUCKETS_US.iter().map(Some).chain([None]);
         let rows = self.rows.iter().zip(ends).map(|(row, end)| {
-            let Row { before_persist, before_acknowledgement } = row;
+            let Bucket { before_persist, before_acknowledgement } = row;
             json!({
                 "until_us": end,
                 "before_persist": before_persist,
@@ -80,13 +80,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kill_is_in_one_row() {
+    fn each_kill_lands_in_one_bucket() {
         let mut histogram = Histogram::default();
         for us in [0, 249, 250, 63_999, 64_000, 10_000_000] {
-            histogram.count(Instant::BeforePersist, Duration::from_micros(us));
-            histogram.count(Instant::BeforeAcknowledgement, Duration::from_micros(us));
+            histogram.count(KillPhase::BeforePersist, Duration::from_micros(us));
+            histogram.count(KillPhase::BeforeAcknowledgement, Duration::from_micros(us));
         }
-        histogram.count(Instant::Idle, Duration::ZERO);
+        histogram.count(KillPhase::Idle, Duration::ZERO);
         assert_eq!(histogram.before_acknowledgement(), 6);
         let rows = histogram.rows.map(|row| row.before_persist);
         assert_eq!(rows, [2, 1, 0, 0, 0, 0, 0, 0, 1, 2]);

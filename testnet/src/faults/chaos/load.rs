@@ -2,7 +2,7 @@
 //! payment batches to the gateway. Each client records its acknowledgements, and the time of any
 //! unanswered request.
 
-use super::EACH_MINOR;
+use super::PAYMENT_MINOR;
 use crate::town::answers::{Request, Row, Signed};
 use crate::town::process::LOOK_EVERY;
 use anyhow::{Context, Result, ensure};
@@ -29,7 +29,7 @@ pub(super) struct Acknowledged {
 
 /// Responses recorded by one device's load client.
 #[derive(Debug, Default)]
-pub(super) struct Paid {
+pub(super) struct DeviceResponses {
     pub(super) acknowledged: Vec<Acknowledged>,
     /// Send time of the payment request that got no response, if any.
     pub(super) unanswered: Option<Instant>,
@@ -37,7 +37,7 @@ pub(super) struct Paid {
 
 /// Responses recorded by the gateway's load client.
 #[derive(Debug, Default)]
-pub(super) struct HandedIn {
+pub(super) struct GatewayResponses {
     /// Payments that the gateway acknowledged.
     pub(super) acknowledged: Vec<Made>,
     /// The batch that got no response, with its send time.
@@ -48,39 +48,44 @@ pub(super) struct HandedIn {
 #[derive(Debug, Default)]
 pub(super) struct Signals {
     /// Set once a request has been sent to the process targeted by the fault.
-    pub(super) asked: AtomicBool,
+    pub(super) request_sent: AtomicBool,
     /// Set to stop the load.
-    pub(super) over: AtomicBool,
+    pub(super) stop: AtomicBool,
 }
 
 impl Signals {
-    fn is_over(&self) -> bool {
-        self.over.load(Ordering::Acquire)
+    fn is_stopped(&self) -> bool {
+        self.stop.load(Ordering::Acquire)
     }
 
-    fn ask(&self, victim: bool) {
+    fn mark_request_sent(&self, victim: bool) {
         if victim {
-            self.asked.store(true, Ordering::Release);
+            self.request_sent.store(true, Ordering::Release);
         }
     }
 }
 
 /// Makes sequential payments until the load is stopped or the payer's device stops responding.
-pub(super) fn pay(clients: &[Client], payer: usize, victim: bool, signals: &Signals) -> Paid {
-    let mut paid = Paid::default();
+pub(super) fn pay(
+    clients: &[Client],
+    payer: usize,
+    victim: bool,
+    signals: &Signals,
+) -> DeviceResponses {
+    let mut paid = DeviceResponses::default();
     for turn in 0.. {
-        if signals.is_over() {
+        if signals.is_stopped() {
             break;
         }
         let payee = (payer + 1 + turn % (clients.len() - 1)) % clients.len();
-        let ask = json!({ "amount_minor": EACH_MINOR, "currency": "INR", "expires_s": 3600 });
+        let ask = json!({ "amount_minor": PAYMENT_MINOR, "currency": "INR", "expires_s": 3600 });
         let Ok(request) = clients[payee].post::<Request>("/v1/requests", &ask) else {
             // This payee is down; try the next one.
             std::thread::sleep(LOOK_EVERY);
             continue;
         };
         let sent = Instant::now();
-        signals.ask(victim);
+        signals.mark_request_sent(victim);
         match clients[payer].post::<Signed>("/v1/payments", &json!({ "uri": request.uri })) {
             Ok(Signed { id, .. }) => {
                 let received = is_received(&clients[payer], &id);
@@ -104,12 +109,12 @@ fn is_received(payer: &Client, id: &str) -> bool {
 }
 
 #[derive(Deserialize)]
-struct Answer {
-    items: Vec<Line>,
+struct SubmitResponse {
+    items: Vec<ItemResult>,
 }
 
 #[derive(Deserialize)]
-struct Line {
+struct ItemResult {
     id: String,
     verdict: String,
     reason: Option<String>,
@@ -120,20 +125,20 @@ struct Line {
 ///
 /// # Errors
 /// Fails if the gateway responds with any outcome other than settled.
-pub(super) fn hand_in(
+pub(super) fn submit_batches(
     gateway: &Client,
     phones: &mut [Person; 2],
     victim: bool,
     signals: &Signals,
-) -> Result<HandedIn> {
-    let mut handed_in = HandedIn::default();
+) -> Result<GatewayResponses> {
+    let mut handed_in = GatewayResponses::default();
     let [payer, payee] = phones;
-    while !signals.is_over() {
-        let pay = |_| payer.pay(&*payee, EACH_MINOR);
+    while !signals.is_stopped() {
+        let pay = |_| payer.pay(&*payee, PAYMENT_MINOR);
         let batch: Vec<Made> = (0..BATCH).map(pay).collect();
         let sent = Instant::now();
-        signals.ask(victim);
-        if !is_settled(gateway, &batch)? {
+        signals.mark_request_sent(victim);
+        if !submit_batch(gateway, &batch)? {
             handed_in.unanswered = Some((sent, batch));
             break;
         }
@@ -146,9 +151,9 @@ pub(super) fn hand_in(
 ///
 /// # Errors
 /// Fails if the gateway responds without settling every payment.
-pub(super) fn is_settled(gateway: &Client, batch: &[Made]) -> Result<bool> {
+pub(super) fn submit_batch(gateway: &Client, batch: &[Made]) -> Result<bool> {
     let body = container::encode(batch.iter().map(|it| it.item.as_slice())).context("a batch")?;
-    let answer = match gateway.write::<Answer>("/v1/entries", &body) {
+    let answer = match gateway.write::<SubmitResponse>("/v1/entries", &body) {
         Ok(answer) => answer,
         Err(ClientError::Refused { status: 500.., .. } | ClientError::Unreachable { .. }) => {
             return Ok(false);

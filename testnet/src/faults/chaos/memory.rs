@@ -1,8 +1,8 @@
 //! Records every acknowledgement outside the processes under test, as the reference for checking
 //! their data after a fault.
 
-use super::facts::Facts;
-use super::load::{Acknowledged, HandedIn, Paid};
+use super::facts::Results;
+use super::load::{Acknowledged, DeviceResponses, GatewayResponses};
 use crate::town::answers::Row;
 use crate::town::world::World;
 use anyhow::Result;
@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Number of payments from earlier rounds that are rechecked at the bank after each restart. The
 /// final check covers all of them.
-const EARLIER_LOOKED_AT: usize = 32;
+const EARLIER_ENTRIES_CHECKED: usize = 32;
 
 /// All writes acknowledged so far, and the requests that went unanswered.
 #[derive(Debug, Default)]
-pub(super) struct Memory {
+pub(super) struct AcknowledgementLog {
     /// Acknowledged payments between devices.
     pub(super) paid: Vec<Acknowledged>,
     /// IDs of payments that a device persisted but never acknowledged.
@@ -36,9 +36,9 @@ struct EntryAtBank {
 /// A device's payment history, keyed by payment ID.
 pub(super) type History = BTreeMap<String, Row>;
 
-impl Memory {
+impl AcknowledgementLog {
     /// Records the responses from one round of load.
-    pub(super) fn take(&mut self, paid: &[Paid], handed_in: &HandedIn) {
+    pub(super) fn record_round(&mut self, paid: &[DeviceResponses], handed_in: &GatewayResponses) {
         self.paid.extend(paid.iter().flat_map(|one| one.acknowledged.iter().cloned()));
         self.settled.extend(handed_in.acknowledged.iter().cloned());
         let unanswered = handed_in.unanswered.iter().flat_map(|(_, batch)| batch.iter().cloned());
@@ -51,19 +51,19 @@ impl Memory {
         &mut self,
         world: &World,
         device: usize,
-        facts: &mut Facts,
+        facts: &mut Results,
     ) -> Result<usize> {
         let rows = history(world, device)?;
         for one in &self.paid {
             let row = rows.get(&one.id);
             if one.payer == device {
                 let kept = row.is_some_and(|row| {
-                    row.direction == "out" && (!one.received || is_sure(&row.state))
+                    row.direction == "out" && (!one.received || is_confirmed(&row.state))
                 });
                 facts.expect_kept(kept, &format!("payment {} at its payer", one.id));
             }
             if one.payee == device && one.received {
-                let kept = row.is_some_and(|row| row.direction == "in" && is_sure(&row.state));
+                let kept = row.is_some_and(|row| row.direction == "in" && is_confirmed(&row.state));
                 facts.expect_kept(kept, &format!("payment {} at its payee", one.id));
             }
         }
@@ -86,10 +86,10 @@ impl Memory {
         &self,
         world: &World,
         round: usize,
-        facts: &mut Facts,
+        facts: &mut Results,
     ) -> Result<()> {
-        for entry in self.settled.iter().rev().take(round + EARLIER_LOOKED_AT) {
-            let kept = is_at_bank(world, entry)?;
+        for entry in self.settled.iter().rev().take(round + EARLIER_ENTRIES_CHECKED) {
+            let kept = is_settled_at_bank(world, entry)?;
             facts.expect_kept(kept, &format!("entry {} at the bank", entry.id));
         }
         Ok(())
@@ -97,7 +97,7 @@ impl Memory {
 }
 
 /// Returns whether the bank has settled a payment.
-pub(super) fn is_at_bank(world: &World, entry: &Made) -> Result<bool> {
+pub(super) fn is_settled_at_bank(world: &World, entry: &Made) -> Result<bool> {
     match world.gateway.client().get::<EntryAtBank>(&format!("/v1/entries/{}", entry.id)) {
         Ok(found) => Ok(found.outcome.as_deref() == Some("settled")),
         Err(ClientError::Refused { status: 404, .. }) => Ok(false),
@@ -111,6 +111,6 @@ pub(super) fn history(world: &World, device: usize) -> Result<History> {
     Ok(rows.into_iter().map(|row| (row.id.clone(), row)).collect())
 }
 
-fn is_sure(state: &str) -> bool {
+fn is_confirmed(state: &str) -> bool {
     matches!(state, "received" | "settled")
 }

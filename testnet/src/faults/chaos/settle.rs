@@ -1,10 +1,10 @@
 //! Final checks of a chaos run: every signed payment settles exactly once; histories, balances and
 //! audits agree; and no device has signed conflicting entries.
 
-use super::memory::{History, history, is_at_bank};
+use super::memory::{History, history, is_settled_at_bank};
 use super::rounds::Chaos;
 use super::town::{DEVICES, FUND_MINOR};
-use super::{EACH_MINOR, load};
+use super::{PAYMENT_MINOR, load};
 use crate::town::answers::{Audit, Books};
 use crate::town::expect::Expectations;
 use crate::town::world::World;
@@ -13,7 +13,7 @@ use serde::Deserialize;
 use std::collections::BTreeSet;
 
 /// Number of payments per resubmission request.
-const PART: usize = 500;
+const RESUBMIT_BATCH: usize = 500;
 
 #[derive(Deserialize)]
 struct Cases {
@@ -21,8 +21,8 @@ struct Cases {
 }
 
 /// Waits until every payment has settled, then runs the final checks.
-pub(super) fn settle(chaos: &mut Chaos, expectations: &mut Expectations) -> Result<()> {
-    hand_in_again(chaos, expectations)?;
+pub(super) fn settle_and_check(chaos: &mut Chaos, expectations: &mut Expectations) -> Result<()> {
+    resubmit_all(chaos, expectations)?;
     let world = &chaos.town.world;
     let histories =
         || (0..DEVICES).map(|device| history(world, device)).collect::<Result<Vec<_>>>();
@@ -41,7 +41,7 @@ pub(super) fn settle(chaos: &mut Chaos, expectations: &mut Expectations) -> Resu
         chaos.facts.expect_kept(made.contains(&one.id), &format!("payment {} in the end", one.id));
     }
     for entry in &chaos.memory.settled {
-        let kept = is_at_bank(world, entry)?;
+        let kept = is_settled_at_bank(world, entry)?;
         chaos.facts.expect_kept(kept, &format!("entry {} in the end", entry.id));
     }
     chaos.facts.payments = chaos.memory.paid.len() as u64;
@@ -52,13 +52,13 @@ pub(super) fn settle(chaos: &mut Chaos, expectations: &mut Expectations) -> Resu
 }
 
 /// Resubmits every payment, acknowledged or not. Each must settle exactly once.
-fn hand_in_again(chaos: &mut Chaos, expectations: &mut Expectations) -> Result<()> {
+fn resubmit_all(chaos: &mut Chaos, expectations: &mut Expectations) -> Result<()> {
     let gateway = chaos.town.world.gateway.client();
     let unanswered = std::mem::take(&mut chaos.memory.unanswered);
     let all: Vec<_> = chaos.memory.settled.iter().chain(&unanswered).cloned().collect();
     let mut answered = true;
-    for part in all.chunks(PART) {
-        answered &= load::is_settled(gateway, part)?;
+    for part in all.chunks(RESUBMIT_BATCH) {
+        answered &= load::submit_batch(gateway, part)?;
     }
     expectations.equal("everything handed in again is settled", &true, &answered);
     chaos.memory.settled.extend(unanswered);
@@ -97,21 +97,25 @@ fn check_money(
         let author = Some(world.devices[at].identity.author.clone());
         let paid = histories[at].values().filter(|row| row.direction == "out").count() as u64;
         let received = out().filter(|row| row.counterparty == author).count() as u64;
-        let expected = FUND_MINOR + received * EACH_MINOR - paid * EACH_MINOR;
-        expectations.equal(&format!("money of device {at}"), &expected, &wealth(world, account)?);
+        let expected = FUND_MINOR + received * PAYMENT_MINOR - paid * PAYMENT_MINOR;
+        expectations.equal(
+            &format!("money of device {at}"),
+            &expected,
+            &total_balance(world, account)?,
+        );
     }
     let entries = chaos.memory.settled.len() as u64;
     let [payer, payee] = &chaos.town.phone_accounts;
-    let moved = entries * EACH_MINOR;
+    let moved = entries * PAYMENT_MINOR;
     expectations.equal(
         "money of the phone that paid",
         &(FUND_MINOR - moved),
-        &wealth(world, payer)?,
+        &total_balance(world, payer)?,
     );
     expectations.equal(
         "money of the phone that was paid",
         &(FUND_MINOR + moved),
-        &wealth(world, payee)?,
+        &total_balance(world, payee)?,
     );
     let settled = out().count() as u64 + entries;
     let intake = world.gateway.intake()?;
@@ -133,7 +137,7 @@ fn check_money(
     Ok(())
 }
 
-fn wealth(world: &World, account: &str) -> Result<u64> {
+fn total_balance(world: &World, account: &str) -> Result<u64> {
     let account = world.gateway.account(account)?;
     Ok(account.balance_minor + account.reserved_minor + account.pending_minor)
 }

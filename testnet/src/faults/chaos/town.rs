@@ -2,9 +2,9 @@
 //! payments are submitted over HTTP. If the machine allows it, the data directories share a loop
 //! disk that can lose power or fill up. Logs are kept off that disk.
 
-use super::EACH_MINOR;
-use super::facts::Facts;
-use super::load::{self, HandedIn, Paid, Signals};
+use super::PAYMENT_MINOR;
+use super::facts::Results;
+use super::load::{self, DeviceResponses, GatewayResponses, Signals};
 use crate::town::answers::Account;
 use crate::town::disk::Disk;
 use crate::town::expect::wait_until;
@@ -38,7 +38,7 @@ pub(super) enum Victim {
 
 /// The processes under test, their accounts and their disk.
 #[derive(Debug)]
-pub(super) struct Town {
+pub(super) struct Cluster {
     // Drop order: the processes must stop before their disk is unmounted.
     pub(super) world: World,
     pub(super) disk: Option<Disk>,
@@ -58,9 +58,9 @@ struct Audit {
     findings: Vec<String>,
 }
 
-impl Town {
+impl Cluster {
     /// Starts the gateway and devices in `dir`, with accounts and spending grants.
-    pub(super) fn start(dir: &Path, facts: &mut Facts) -> Result<Self> {
+    pub(super) fn start(dir: &Path, facts: &mut Results) -> Result<Self> {
         let binaries = Binaries::find()?;
         let disk = match Disk::make(dir, DISK_BYTES) {
             Ok(disk) => Some(disk),
@@ -77,7 +77,7 @@ impl Town {
         }
         let names: Vec<String> = (1..=DEVICES).map(|at| format!("Device {at}")).collect();
         let mut world = World::start(&root, binaries, &names)?;
-        place(&mut world)?;
+        connect_all(&mut world)?;
         let enrol = |device| world.gateway.enrol(device, FUND_MINOR, FUND_MINOR);
         let accounts: Vec<String> = world.devices.iter().map(enrol).collect::<Result<_>>()?;
         let phones = phones(&world)?;
@@ -106,7 +106,7 @@ impl Town {
         &mut self,
         victim: Option<Victim>,
         during: impl FnOnce(&mut World, Option<&Disk>, &Signals) -> Result<T>,
-    ) -> Result<(T, Vec<Paid>, HandedIn)> {
+    ) -> Result<(T, Vec<DeviceResponses>, GatewayResponses)> {
         let clients: Vec<Client> = self
             .world
             .devices
@@ -125,9 +125,10 @@ impl Town {
                 })
                 .collect();
             let victim = victim == Some(Victim::Gateway) || victim.is_none();
-            let client = scope.spawn(move || load::hand_in(&gateway, phones, victim, signals));
+            let client =
+                scope.spawn(move || load::submit_batches(&gateway, phones, victim, signals));
             let done = during(world, disk.as_ref(), signals);
-            signals.over.store(true, Ordering::Release);
+            signals.stop.store(true, Ordering::Release);
             let broken = |_| anyhow!("the load broke down");
             let handed_in = client.join().map_err(broken)??;
             let paid = payers.into_iter().map(|payer| payer.join().map_err(broken));
@@ -138,7 +139,7 @@ impl Town {
 
     /// Restarts a process that was killed or has exited. It has no peers until
     /// [`Cluster::reconnect`] is called.
-    pub(super) fn start_again(&mut self, victim: Victim) -> Result<()> {
+    pub(super) fn restart(&mut self, victim: Victim) -> Result<()> {
         match victim {
             Victim::Device(device) => self.world.turn_on(device),
             Victim::Gateway => self.world.turn_on_gateway(),
@@ -146,18 +147,18 @@ impl Town {
     }
 
     /// Connects all devices to each other and to the gateway.
-    pub(super) fn gather(&mut self) -> Result<()> {
-        place(&mut self.world)
+    pub(super) fn reconnect(&mut self) -> Result<()> {
+        connect_all(&mut self.world)
     }
 
     /// Returns every process, devices first.
-    pub(super) fn everybody() -> impl Iterator<Item = Victim> {
+    pub(super) fn all_processes() -> impl Iterator<Item = Victim> {
         (0..DEVICES).map(Victim::Device).chain([Victim::Gateway])
     }
 
     /// Runs the store integrity checks, and for the gateway also the audit, on a stopped process's
     /// directory.
-    pub(super) fn look_offline(&self, victim: Victim, facts: &mut Facts) -> Result<()> {
+    pub(super) fn check_offline(&self, victim: Victim, facts: &mut Results) -> Result<()> {
         match victim {
             Victim::Device(device) => {
                 check_store(&self.world.devices[device].dir.join("store"), facts)
@@ -177,7 +178,7 @@ impl Town {
 }
 
 /// Runs `hundi-gateway audit` on a stopped gateway's directory.
-fn audit(program: &Path, dir: &Path, facts: &mut Facts) -> Result<()> {
+fn audit(program: &Path, dir: &Path, facts: &mut Results) -> Result<()> {
     // An audit with findings exits with status 1, and the error text contains them.
     let findings = match run_json::<Audit>(program, dir, &["audit"]) {
         Ok(audit) => audit.findings,
@@ -189,7 +190,7 @@ fn audit(program: &Path, dir: &Path, facts: &mut Facts) -> Result<()> {
 
 /// Runs a store's integrity check: every checksum, and the index against the segments in both
 /// directions.
-fn check_store(dir: &Path, facts: &mut Facts) -> Result<()> {
+fn check_store(dir: &Path, facts: &mut Results) -> Result<()> {
     let (store, _) = Store::open(dir, StoreOptions::default())?;
     let check = store.check()?;
     let findings: Vec<String> =
@@ -198,7 +199,7 @@ fn check_store(dir: &Path, facts: &mut Facts) -> Result<()> {
     Ok(())
 }
 
-fn place(world: &mut World) -> Result<()> {
+fn connect_all(world: &mut World) -> Result<()> {
     let everybody: Vec<(usize, Place)> = (0..DEVICES).map(|device| (device, TOWN)).collect();
     world.place(&everybody, Some(TOWN))
 }
@@ -228,4 +229,4 @@ fn open_account(world: &World, phone: &Person) -> Result<String> {
 }
 
 /// Each account's limit must cover far more payments than any run makes.
-const _: () = assert!(FUND_MINOR / EACH_MINOR > 500_000);
+const _: () = assert!(FUND_MINOR / PAYMENT_MINOR > 500_000);

@@ -2,8 +2,8 @@
 //! atomic commits (units of work), so the checker can recompute the expected contents. The commits
 //! enrol customers and settle payments; some are large enough to span several store batches.
 
-use super::contents::{Failure, Found, Load, Model};
-use super::writer::Said;
+use super::contents::{Failure, Model, VerifiedStore, Workload};
+use super::writer::WriterProgress;
 use anyhow::{Context, Result};
 use hundi_gateway::recovery::verify::{audit_events, stated_head};
 use hundi_gateway::storage::journal::embedded::{Embedded, Options};
@@ -30,9 +30,9 @@ const BATCH_BYTES_MAX: usize = 16 * 1024;
 /// The payer's offline spending limit, in minor units.
 const LIMIT_MINOR: u64 = 1_000_000_000;
 /// One in this many commits opens more accounts than fit in a single batch.
-const CROWD_EVERY: u64 = 13;
+const LARGE_UNIT_EVERY: u64 = 13;
 /// Number of accounts opened by an oversized commit.
-const CROWD: u8 = 24;
+const LARGE_UNIT_ACCOUNTS: u8 = 24;
 /// One in this many commits also signs a bulletin (the bank's heartbeat).
 const BULLETIN_EVERY: u64 = 5;
 
@@ -60,14 +60,14 @@ impl Scenario {
         let n = self.done;
         let mut unit = Unit::default();
         if n == 1 {
-            self.found(&mut unit)?;
-        } else if n.is_multiple_of(CROWD_EVERY) {
-            for one in 0..CROWD {
+            self.initialise(&mut unit)?;
+        } else if n.is_multiple_of(LARGE_UNIT_EVERY) {
+            for one in 0..LARGE_UNIT_ACCOUNTS {
                 let mut id = [one; 16];
                 id[..8].copy_from_slice(&n.to_be_bytes());
                 self.open(&mut unit, CustomerId(id))?;
                 let (network, bank) = (self.bank.network().id(), secrets().sealing().public());
-                let person = Person::of_seed(network, bank, bytes_of(n << 8 | u64::from(one)));
+                let person = Person::of_seed(network, bank, random_bytes(n << 8 | u64::from(one)));
                 self.enrol(&mut unit, CustomerId(id), &person)?;
             }
         } else {
@@ -83,7 +83,7 @@ impl Scenario {
 
     /// Builds the first commit: the bank's certificates, the payer with a spending grant, and the
     /// payee.
-    fn found(&mut self, unit: &mut Unit) -> Result<()> {
+    fn initialise(&mut self, unit: &mut Unit) -> Result<()> {
         let network = self.bank.network().id();
         for input in secrets().founding(&network) {
             self.handle(unit, input)?;
@@ -121,7 +121,7 @@ impl Scenario {
     /// Applies one input, with time and entropy derived from the position in the script.
     fn handle(&mut self, unit: &mut Unit, input: Input) -> Result<()> {
         let at = self.bank.events();
-        let entropy = bytes_of(at);
+        let entropy = random_bytes(at);
         let outputs = self.bank.handle(u64::from(START) + self.done, entropy, input, &self.keys)?;
         unit.events.extend(outputs.events);
         unit.records.extend(outputs.records);
@@ -130,7 +130,7 @@ impl Scenario {
 }
 
 /// Derives 32 pseudorandom bytes from a number.
-fn bytes_of(number: u64) -> [u8; 32] {
+fn random_bytes(number: u64) -> [u8; 32] {
     let mut bytes = [0; 32];
     ChaCha8Rng::seed_from_u64(number).fill_bytes(&mut bytes);
     bytes
@@ -146,12 +146,12 @@ fn options(store: StoreOptions) -> Options {
 }
 
 /// Appends the scripted commits to a journal.
-pub(super) struct Writing {
+pub(super) struct JournalWorkload {
     scenario: Scenario,
     journal: Embedded,
 }
 
-impl Writing {
+impl JournalWorkload {
     /// Opens the journal, and fast-forwards the script to match it.
     pub(super) fn open(dir: &Path, store: StoreOptions) -> Result<Self> {
         let mut scenario = Scenario::new()?;
@@ -165,7 +165,7 @@ impl Writing {
     }
 }
 
-impl Load for Writing {
+impl Workload for JournalWorkload {
     fn done(&self) -> u64 {
         self.scenario.done
     }
@@ -178,14 +178,14 @@ impl Load for Writing {
 }
 
 /// Model of the journal's expected contents.
-pub(super) struct Expected {
+pub(super) struct JournalModel {
     scenario: Scenario,
     events: Vec<Event>,
     records: BTreeMap<Key, Vec<u8>>,
     accounts: BTreeMap<CustomerId, AccountRow>,
 }
 
-impl Expected {
+impl JournalModel {
     /// Creates the model of an empty journal.
     pub(super) fn new() -> Result<Self> {
         let (events, records) = (Vec::new(), BTreeMap::new());
@@ -193,7 +193,7 @@ impl Expected {
     }
 
     /// Advances the script until the model has at least `events` events.
-    fn follow(&mut self, events: u64) -> Result<()> {
+    fn advance_to(&mut self, events: u64) -> Result<()> {
         while self.scenario.bank.events() < events {
             let unit = self.scenario.next()?;
             let network = self.scenario.bank.network().id();
@@ -231,12 +231,12 @@ impl Expected {
     }
 }
 
-impl Model for Expected {
+impl Model for JournalModel {
     fn done(&self) -> u64 {
         self.scenario.done
     }
 
-    fn verify(&mut self, dir: &Path, said: &Said) -> Result<Found, Failure> {
+    fn verify(&mut self, dir: &Path, progress: &WriterProgress) -> Result<VerifiedStore, Failure> {
         let network = self.scenario.bank.network().id();
         let unopened = |error: StoreError| Failure::Unopened(error.to_string());
         let opened = Embedded::open_with(dir, network, options(StoreOptions::default()));
@@ -246,8 +246,8 @@ impl Model for Expected {
             let before = self.scenario.bank.events();
             return Err(Failure::Lost(format!("{} events, there were {before}", events.len())));
         }
-        self.follow(events.len() as u64)?;
-        said.is_kept_by(self.scenario.done)?;
+        self.advance_to(events.len() as u64)?;
+        progress.check_batch_count(self.scenario.done)?;
         if let Some(finding) = self.compare(&journal, &events)? {
             return Err(Failure::Contradiction(finding));
         }
@@ -256,6 +256,6 @@ impl Model for Expected {
         let (store, _) = Store::open(dir, StoreOptions::default())
             .map_err(|error| Failure::Unopened(error.to_string()))?;
         Failure::from_check(&store)?;
-        Ok(Found { done: self.scenario.done, opened })
+        Ok(VerifiedStore { done: self.scenario.done, opened })
     }
 }

@@ -1,14 +1,14 @@
 //! Interfaces shared by both power-cut tests: a workload that writes batches numbered from 1, a
 //! model that verifies the store afterwards, and the possible failures.
 
-use super::writer::Said;
+use super::writer::WriterProgress;
 use anyhow::Result;
 use hundi_node::store::{OpenReport, Store};
 use std::path::Path;
 use thiserror::Error;
 
 /// A workload that writes numbered batches to a store. Runs in the writer process.
-pub(super) trait Load {
+pub(super) trait Workload {
     /// Returns the number of the last batch in the store.
     fn done(&self) -> u64;
 
@@ -23,12 +23,12 @@ pub(super) trait Model {
 
     /// Opens the store, and checks that it has every acknowledged batch, no batch that was never
     /// begun, and no partial batch.
-    fn verify(&mut self, dir: &Path, said: &Said) -> Result<Found, Failure>;
+    fn verify(&mut self, dir: &Path, progress: &WriterProgress) -> Result<VerifiedStore, Failure>;
 }
 
 /// Details of a store that passed verification.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct VerifiedStore {
     /// Number of the last batch in the store.
     pub(super) done: u64,
     /// Recovery work done while opening the store.

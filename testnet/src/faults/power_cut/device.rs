@@ -1,8 +1,8 @@
 //! Power-cut workload for a device's store: deterministic batches of puts and deletes. Segments are
 //! small, so that cuts also hit segment rollover and compaction.
 
-use super::contents::{Failure, Found, Load, Model};
-use super::writer::Said;
+use super::contents::{Failure, Model, VerifiedStore, Workload};
+use super::writer::WriterProgress;
 use anyhow::Result;
 use hundi_node::store::{Store, StoreOptions, Write};
 use rand_chacha::ChaCha8Rng;
@@ -21,8 +21,8 @@ type Contents = BTreeMap<(Vec<u8>, Vec<u8>), Vec<u8>>;
 
 /// Generates batch `n` deterministically.
 fn batch(n: u64) -> Vec<Write> {
-    let mut dice = ChaCha8Rng::seed_from_u64(n);
-    let mut below = |bound: u64| dice.next_u64() % bound;
+    let mut rng = ChaCha8Rng::seed_from_u64(n);
+    let mut below = |bound: u64| rng.next_u64() % bound;
     let mut batch = Vec::new();
     for _ in 0..1 + below(12) {
         let subject = vec![below(12) as u8; 33];
@@ -43,7 +43,7 @@ fn options(options: StoreOptions) -> StoreOptions {
     StoreOptions { segment_bytes: SEGMENT_BYTES, ..options }
 }
 
-fn count(store: &Store) -> Result<u64> {
+fn last_batch(store: &Store) -> Result<u64> {
     let value = store.get(COUNTER.0, COUNTER.1)?;
     Ok(match value {
         Some(value) => u64::from_le_bytes(value.as_slice().try_into()?),
@@ -52,21 +52,21 @@ fn count(store: &Store) -> Result<u64> {
 }
 
 /// Writes the generated batches to a device store.
-pub(super) struct Writing {
+pub(super) struct DeviceWorkload {
     store: Store,
     done: u64,
 }
 
-impl Writing {
+impl DeviceWorkload {
     /// Opens the store, and resumes after its last batch.
     pub(super) fn open(dir: &Path, store: StoreOptions) -> Result<Self> {
         let (store, _) = Store::open(dir, options(store))?;
-        let done = count(&store)?;
+        let done = last_batch(&store)?;
         Ok(Self { store, done })
     }
 }
 
-impl Load for Writing {
+impl Workload for DeviceWorkload {
     fn done(&self) -> u64 {
         self.done
     }
@@ -80,13 +80,13 @@ impl Load for Writing {
 
 /// Model of the device store's expected contents.
 #[derive(Default)]
-pub(super) struct Expected {
+pub(super) struct DeviceModel {
     done: u64,
     contents: Contents,
 }
 
-impl Expected {
-    fn follow(&mut self, done: u64) {
+impl DeviceModel {
+    fn advance_to(&mut self, done: u64) {
         for write in (self.done + 1..=done).flat_map(batch) {
             match write {
                 Write::Put { subject, key, value } => {
@@ -99,20 +99,20 @@ impl Expected {
     }
 }
 
-impl Model for Expected {
+impl Model for DeviceModel {
     fn done(&self) -> u64 {
         self.done
     }
 
-    fn verify(&mut self, dir: &Path, said: &Said) -> Result<Found, Failure> {
+    fn verify(&mut self, dir: &Path, progress: &WriterProgress) -> Result<VerifiedStore, Failure> {
         let (store, opened) = Store::open(dir, options(StoreOptions::default()))
             .map_err(|error| Failure::Unopened(error.to_string()))?;
-        let found = count(&store)?;
+        let found = last_batch(&store)?;
         if found < self.done {
             return Err(Failure::Lost(format!("{found} batches, there were {}", self.done)));
         }
-        said.is_kept_by(found)?;
-        self.follow(found);
+        progress.check_batch_count(found)?;
+        self.advance_to(found);
         let (mut contents, mut again) = (Contents::new(), false);
         let visited = store.for_each(|subject, key, value| {
             again |= contents.insert((subject.to_vec(), key.to_vec()), value.to_vec()).is_some();
@@ -123,6 +123,6 @@ impl Model for Expected {
             return Err(Failure::Contradiction(finding));
         }
         Failure::from_check(&store)?;
-        Ok(Found { done: found, opened })
+        Ok(VerifiedStore { done: found, opened })
     }
 }

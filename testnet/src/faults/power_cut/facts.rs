@@ -2,7 +2,7 @@
 
 use super::Options;
 use super::contents::Failure;
-use super::writer::{Hold, Said};
+use super::writer::{Hold, WriterProgress};
 use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
 use serde::Serialize;
@@ -64,14 +64,14 @@ pub(super) struct Counts {
 }
 
 impl Counts {
-    pub(super) fn cut(&mut self, said: &Said, hold: Option<Hold>) {
+    pub(super) fn record_cut(&mut self, progress: &WriterProgress, hold: Option<Hold>) {
         self.cuts += 1;
-        self.cuts_between_persist_and_ack += u64::from(said.held && hold.is_some());
-        self.freed += said.freed;
-        self.acknowledged += said.acknowledged_here();
+        self.cuts_between_persist_and_ack += u64::from(progress.held && hold.is_some());
+        self.freed += progress.freed;
+        self.acknowledged += progress.acknowledged_here();
     }
 
-    pub(super) fn note(&mut self, failure: &Failure, line: String) {
+    pub(super) fn record_failure(&mut self, failure: &Failure, line: String) {
         match failure {
             Failure::Lost(_) => self.lost += 1,
             Failure::Unopened(_) => self.unopened += 1,
@@ -82,7 +82,7 @@ impl Counts {
         }
     }
 
-    fn expect(&self, all: &mut Expectations) {
+    fn check_targets(&self, all: &mut Expectations) {
         let none = [
             ("lost something", self.lost),
             ("was not opened", self.unopened),
@@ -97,7 +97,7 @@ impl Counts {
 /// Builds the report for both stores.
 pub(super) fn report(options: &Options, stores: [Counts; 2], elapsed_ms: u64) -> Report {
     let mut expectations = Expectations::default();
-    stores.iter().for_each(|counts| counts.expect(&mut expectations));
+    stores.iter().for_each(|counts| counts.check_targets(&mut expectations));
     let failures = stores.iter().flat_map(|counts| counts.failures.clone()).collect::<Vec<_>>();
     let tables = vec![
         Table::of_list("Power cuts", &json!(stores), &COLUMNS),

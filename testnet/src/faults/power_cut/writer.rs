@@ -2,7 +2,7 @@
 //! `begin N` before each batch and `acknowledged N` after it, on a pipe that the power cut does not
 //! affect.
 
-use super::contents::{Failure, Load};
+use super::contents::{Failure, Workload};
 use super::{StoreKind, books, device};
 use crate::town::paths;
 use anyhow::{Context, Result, anyhow};
@@ -75,37 +75,37 @@ pub struct WriterOptions {
 pub fn write_until_stopped(options: WriterOptions) -> Result<()> {
     match write(options) {
         Ok(()) => Ok(()),
-        Err(error) => say(format_args!("failed {error:#}")),
+        Err(error) => print_line(format_args!("failed {error:#}")),
     }
 }
 
 fn write(options: WriterOptions) -> Result<()> {
     let barrier = if options.barrier { Barrier::Full } else { Barrier::Off };
-    let observer = options.hold.map(holding);
+    let observer = options.hold.map(pause_observer);
     let store = StoreOptions { barrier, observer, ..StoreOptions::default() };
-    let mut load: Box<dyn Load> = match options.store {
-        StoreKind::Node => Box::new(device::Writing::open(&options.dir, store)?),
-        StoreKind::Journal => Box::new(books::Writing::open(&options.dir, store)?),
+    let mut load: Box<dyn Workload> = match options.store {
+        StoreKind::Node => Box::new(device::DeviceWorkload::open(&options.dir, store)?),
+        StoreKind::Journal => Box::new(books::JournalWorkload::open(&options.dir, store)?),
     };
     loop {
         let number = load.done() + 1;
-        say(format_args!("begin {number}"))?;
+        print_line(format_args!("begin {number}"))?;
         let freed = load.write()?;
-        say(format_args!("acknowledged {number}"))?;
+        print_line(format_args!("acknowledged {number}"))?;
         if freed {
-            say(format_args!("freed"))?;
+            print_line(format_args!("freed"))?;
         }
     }
 }
 
 /// Returns a store observer that prints `holding` and blocks the committing thread permanently at
 /// `hold`.
-fn holding(hold: Hold) -> Observer {
+fn pause_observer(hold: Hold) -> Observer {
     let times = AtomicU64::new(0);
     Arc::new(move |_, phase| {
         if phase == hold.phase && times.fetch_add(1, Ordering::Relaxed) + 1 == hold.times {
             // Ignore errors: if the parent has gone, the read below returns at once.
-            drop(say(format_args!("holding")));
+            drop(print_line(format_args!("holding")));
             // Block until the parent closes the pipe, then exit.
             drop(std::io::stdin().read(&mut [0]));
             std::process::exit(0);
@@ -113,14 +113,14 @@ fn holding(hold: Hold) -> Observer {
     })
 }
 
-fn say(what: std::fmt::Arguments<'_>) -> Result<()> {
+fn print_line(what: std::fmt::Arguments<'_>) -> Result<()> {
     let mut out = std::io::stdout().lock();
     Ok(writeln!(out, "{what}").and_then(|()| out.flush())?)
 }
 
 /// Progress reported by a writer process.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Said {
+pub(super) struct WriterProgress {
     /// Number of the last batch in the store before this writer started.
     before: u64,
     /// Number of the last batch begun.
@@ -135,7 +135,7 @@ pub(super) struct Said {
     pub(super) failed: Option<String>,
 }
 
-impl Said {
+impl WriterProgress {
     /// Returns the number of batches acknowledged by this writer process.
     pub(super) fn acknowledged_here(&self) -> u64 {
         self.acknowledged - self.before
@@ -143,7 +143,7 @@ impl Said {
 
     /// Checks that a store with `found` batches has every acknowledged batch, and none that was
     /// never begun.
-    pub(super) fn is_kept_by(&self, found: u64) -> Result<(), Failure> {
+    pub(super) fn check_batch_count(&self, found: u64) -> Result<(), Failure> {
         let Self { begun, acknowledged, .. } = self;
         if found < *acknowledged {
             return Err(Failure::Lost(format!("{found} batches, {acknowledged} acknowledged")));
@@ -160,7 +160,7 @@ pub(super) struct Writer {
     child: Child,
     _stdin: Option<ChildStdin>,
     lines: Lines<BufReader<ChildStdout>>,
-    pub(super) said: Said,
+    pub(super) progress: WriterProgress,
 }
 
 impl Writer {
@@ -179,37 +179,42 @@ impl Writer {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.spawn().context("cannot start a writer")?;
         let output = child.stdout.take().context("a writer without output")?;
-        let said = Said { before: done, begun: done, acknowledged: done, ..Said::default() };
+        let said = WriterProgress {
+            before: done,
+            begun: done,
+            acknowledged: done,
+            ..WriterProgress::default()
+        };
         let (stdin, lines) = (child.stdin.take(), BufReader::new(output).lines());
-        Ok(Self { child, _stdin: stdin, lines, said })
+        Ok(Self { child, _stdin: stdin, lines, progress: said })
     }
 
     /// Reads and records one line of progress. Returns `false` at the end of the output.
-    pub(super) fn hear(&mut self) -> bool {
+    pub(super) fn read_progress(&mut self) -> bool {
         let Some(Ok(line)) = self.lines.next() else { return false };
         let (word, rest) = line.split_once(' ').unwrap_or((&line, ""));
         match (word, rest.parse()) {
-            ("begin", Ok(number)) => self.said.begun = number,
-            ("acknowledged", Ok(number)) => self.said.acknowledged = number,
-            ("freed", _) => self.said.freed += 1,
-            ("holding", _) => self.said.held = true,
-            _ => self.said.failed = Some(rest.to_owned()),
+            ("begin", Ok(number)) => self.progress.begun = number,
+            ("acknowledged", Ok(number)) => self.progress.acknowledged = number,
+            ("freed", _) => self.progress.freed += 1,
+            ("holding", _) => self.progress.held = true,
+            _ => self.progress.failed = Some(rest.to_owned()),
         }
         true
     }
 
     /// Reads progress until `count` more batches are acknowledged, or the writer pauses or exits.
-    pub(super) fn hear_acknowledged(&mut self, count: u64) {
-        let target = self.said.acknowledged + count;
-        while self.said.acknowledged < target && !self.said.held && self.hear() {}
+    pub(super) fn await_acknowledged(&mut self, count: u64) {
+        let target = self.progress.acknowledged + count;
+        while self.progress.acknowledged < target && !self.progress.held && self.read_progress() {}
     }
 
     /// Kills the writer, and reads its remaining output.
-    pub(super) fn kill(mut self) -> Result<Said> {
+    pub(super) fn kill(mut self) -> Result<WriterProgress> {
         self.child.kill().context("cannot kill a writer")?;
-        while self.hear() {}
+        while self.read_progress() {}
         self.child.wait().context("cannot wait for a writer")?;
-        Ok(std::mem::take(&mut self.said))
+        Ok(std::mem::take(&mut self.progress))
     }
 }
 

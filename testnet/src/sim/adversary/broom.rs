@@ -7,7 +7,7 @@
 
 use super::super::identity::START;
 use super::super::world::World;
-use super::forge::{self, Place};
+use super::forge::{self, EntryFields};
 use hundi_journal::input::Input;
 use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::limits::NAMES_DECIDED;
@@ -18,30 +18,30 @@ use hundi_ledger::request::PaymentRequest;
 use hundi_ledger::sync::TAG_ITEM;
 
 /// Zero-amount entries per sweep: one more than a bank checkpoint can list.
-const SWEEP: u32 = NAMES_DECIDED as u32 + 1;
-const PAID: usize = 3;
-const SWEEPS: u32 = 2;
+const ENTRIES_PER_SWEEP: u32 = NAMES_DECIDED as u32 + 1;
+const PAYMENTS_PER_SWEEP: usize = 3;
+const SWEEPS_PER_RUN: u32 = 2;
 /// Number of conflicting entries that a forker signs with one sequence number.
-const FORKS: u32 = 20;
+const EQUIVOCATIONS: u32 = 20;
 
 /// The position and running total at which a log's next entry starts.
 #[derive(Clone, Copy)]
-struct End {
+struct LogEnd {
     sequence: u32,
     previous: Hash,
     serial: Serial,
     spent: u64,
 }
 
-impl Default for End {
+impl Default for LogEnd {
     fn default() -> Self {
         Self { sequence: 0, previous: Hash([0; 32]), serial: Serial(1), spent: 0 }
     }
 }
 
-impl End {
-    fn place(&self, world: &World) -> Place {
-        Place {
+impl LogEnd {
+    fn place(&self, world: &World) -> EntryFields {
+        EntryFields {
             sequence: self.sequence,
             previous: self.previous,
             serial: self.serial,
@@ -51,7 +51,7 @@ impl End {
         }
     }
 
-    fn behind(id: Hash, header: &Header) -> Self {
+    fn after(id: Hash, header: &Header) -> Self {
         Self {
             sequence: header.position.sequence() + 1,
             previous: id,
@@ -66,17 +66,17 @@ impl End {
 #[derive(Default)]
 pub(in super::super) struct Sweeper {
     /// End of the log branch that was submitted to the bank.
-    swept: End,
+    swept: LogEnd,
     /// End of the log branch that payees have seen since the last sweep.
-    paid: End,
+    paid: LogEnd,
     payments: Vec<(u32, Entry)>,
     sweeps: u32,
     /// Whether the sweeper has stopped withholding its checkpoint.
-    shows: bool,
+    shows_checkpoint: bool,
 }
 
 impl Sweeper {
-    pub(super) fn request(
+    pub(super) fn handle_request(
         &mut self,
         world: &mut World,
         me: u32,
@@ -85,37 +85,37 @@ impl Sweeper {
     ) -> bool {
         let Some(identity) = world.node(me).device.identity else { return true };
         let (place, minor) = (self.paid.place(world), request.amount.map_or(10, |it| it.minor()));
-        if self.payments.len() < PAID
+        if self.payments.len() < PAYMENTS_PER_SWEEP
             && let Some(entry) = forge::payment(world, identity, &place, minor, request)
         {
-            self.paid = End::behind(entry.id(), entry.header());
+            self.paid = LogEnd::after(entry.id(), entry.header());
             self.payments.push((payee, entry));
             self.offer(world, me);
         }
         true
     }
 
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
-        if self.payments.len() == PAID && self.sweeps < SWEEPS {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
+        if self.payments.len() == PAYMENTS_PER_SWEEP && self.sweeps < SWEEPS_PER_RUN {
             self.sweep(world, me)?;
         }
         self.offer(world, me);
-        Some(world.schemes.get_mut(&me)?.between(60_000, 300_000))
+        Some(world.adversary_rngs.get_mut(&me)?.between(60_000, 300_000))
     }
 
     /// Submits zero-amount entries to the bank that reuse the sequence numbers of the payments.
     fn sweep(&mut self, world: &mut World, me: u32) -> Option<()> {
         let identity = world.node(me).device.identity?;
         let mut items = Vec::new();
-        for _ in 0..SWEEP {
-            let entry = forge::free(world, identity, &self.swept.place(world), 0)?;
-            self.swept = End::behind(entry.id(), entry.header());
+        for _ in 0..ENTRIES_PER_SWEEP {
+            let entry = forge::zero_amount_entry(world, identity, &self.swept.place(world), 0)?;
+            self.swept = LogEnd::after(entry.id(), entry.header());
             items.push(Item::Entry(entry).encode());
         }
         let bank = me % u32::from(world.scenario.banks);
-        if world.ask_bank(bank, Input::Submit { items }) {
+        if world.send_to_bank(bank, Input::Submit { items }) {
             self.sweeps += 1;
-            self.shows = true;
+            self.shows_checkpoint = true;
             self.paid = self.swept;
             self.payments.clear();
         }
@@ -131,7 +131,7 @@ impl Sweeper {
         for link in world.node(me).links.clone() {
             let Some(peer) = world.peer(me, link) else { continue };
             for (_, entry) in self.payments.iter().filter(|(payee, _)| *payee == peer) {
-                if let Some(frame) = forge::as_offer(world, me, entry, None) {
+                if let Some(frame) = forge::offer_frame(world, me, entry, None) {
                     world.transmit(me, link, frame);
                 }
             }
@@ -139,12 +139,17 @@ impl Sweeper {
     }
 
     /// Drops outgoing frames with the sweeper's own checkpoint until its first sweep.
-    pub(super) fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn rewrite_frame(
+        &mut self,
+        world: &mut World,
+        me: u32,
+        bytes: Vec<u8>,
+    ) -> Vec<Vec<u8>> {
         let own = world.node(me).device.identity.map(|it| it.author());
         let item = bytes.strip_prefix(&[TAG_ITEM]);
         let item = item.and_then(|item| Item::decode(&world.network.id(), item).ok());
         let kept = |item: Item| match Key::of(&item) {
-            Key::Checkpoint(author) => Some(author) == own && !self.shows,
+            Key::Checkpoint(author) => Some(author) == own && !self.shows_checkpoint,
             _ => false,
         };
         if item.is_some_and(kept) { Vec::new() } else { vec![bytes] }
@@ -158,44 +163,49 @@ pub(in super::super) struct Forker {
 }
 
 impl Forker {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         if self.forks.is_empty() {
             self.contradict(world, me);
         }
-        self.tell(world, me);
-        Some(world.schemes.get_mut(&me)?.between(60_000, 300_000))
+        self.broadcast(world, me);
+        Some(world.adversary_rngs.get_mut(&me)?.between(60_000, 300_000))
     }
 
     fn contradict(&mut self, world: &mut World, me: u32) -> Option<()> {
         let identity = world.node(me).device.identity?;
-        let end = end_of(world, me, identity.author()).filter(|end| end.sequence > 1)?;
-        for mark in 0..FORKS {
-            self.forks.push(forge::free(world, identity, &end.place(world), mark as u8)?);
+        let end = stored_log_end(world, me, identity.author()).filter(|end| end.sequence > 1)?;
+        for mark in 0..EQUIVOCATIONS {
+            self.forks.push(forge::zero_amount_entry(
+                world,
+                identity,
+                &end.place(world),
+                mark as u8,
+            )?);
         }
         Some(())
     }
 
     pub(super) fn link_up(&mut self, world: &mut World, me: u32) {
-        self.tell(world, me);
+        self.broadcast(world, me);
     }
 
-    fn tell(&mut self, world: &mut World, me: u32) {
+    fn broadcast(&mut self, world: &mut World, me: u32) {
         for link in world.node(me).links.clone() {
             for entry in &self.forks {
-                world.transmit(me, link, forge::as_item(entry));
+                world.transmit(me, link, forge::item_frame(entry));
             }
         }
     }
 }
 
 /// Returns the end of `author`'s log as stored on node `me`.
-fn end_of(world: &mut World, me: u32, author: AuthorId) -> Option<End> {
+fn stored_log_end(world: &mut World, me: u32, author: AuthorId) -> Option<LogEnd> {
     let network = world.network.id();
     let image = world.node(me).device.disk.image();
     let own =
         image.every_item().filter(|(key, _)| matches!(key, Key::Entry(of, _) if *of == author));
     let ends = own.filter_map(|(_, item)| match Item::decode(&network, item) {
-        Ok(Item::Entry(entry)) => Some(End::behind(entry.id(), entry.header())),
+        Ok(Item::Entry(entry)) => Some(LogEnd::after(entry.id(), entry.header())),
         _ => None,
     });
     ends.max_by_key(|end| end.sequence)

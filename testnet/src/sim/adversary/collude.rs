@@ -5,7 +5,7 @@
 
 use super::super::identity::{Identity, START};
 use super::super::world::World;
-use super::forge::{self, Place};
+use super::forge::{self, EntryFields};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
 use hundi_ledger::id::{BankNumber, Hash, Serial};
@@ -38,20 +38,20 @@ impl Colluder {
         Self { launders, mules: Vec::new(), signed: false, waiting: Vec::new(), kept: Vec::new() }
     }
 
-    pub(super) fn kept_back(&mut self) -> &mut Vec<Vec<u8>> {
+    pub(super) fn withheld_items(&mut self) -> &mut Vec<Vec<u8>> {
         &mut self.kept
     }
 
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         if self.mules.is_empty() {
             self.open_accounts(world, me);
-        } else if !self.signed && world.schemes.get_mut(&me)?.percent(40) {
+        } else if !self.signed && world.adversary_rngs.get_mut(&me)?.percent(40) {
             self.sign(world, me);
         }
         for link in world.node(me).links.clone() {
             self.link_up(world, me, link);
         }
-        Some(world.schemes.get_mut(&me)?.between(30_000, 240_000))
+        Some(world.adversary_rngs.get_mut(&me)?.between(30_000, 240_000))
     }
 
     /// Opens a separate customer account for each mule at the adversary's bank.
@@ -65,10 +65,13 @@ impl Colluder {
             customer.0[4..8].copy_from_slice(&number.to_le_bytes());
             let (key, sealing) = (mule.author().key, mule.keys().sealing.public());
             let display_name = None;
-            if !world.ask_bank(bank, Input::OpenCustomer { customer }) {
+            if !world.send_to_bank(bank, Input::OpenCustomer { customer }) {
                 return self.mules.clear(); // The bank is unavailable: retry later.
             }
-            world.ask_bank(bank, Input::Enrol { customer, key, sealing, currency, display_name });
+            world.send_to_bank(
+                bank,
+                Input::Enrol { customer, key, sealing, currency, display_name },
+            );
             world.truth.owners.insert(mule.author(), me);
             world.truth.unsafe_keys.insert(mule.author());
             self.mules.push(mule);
@@ -88,7 +91,7 @@ impl Colluder {
                 let back = forge::refund(world, mule, 0, Hash([0; 32]), &entry, &payer);
                 self.waiting.extend(back);
             }
-            let Some(dice) = world.schemes.get_mut(&me) else { return };
+            let Some(dice) = world.adversary_rngs.get_mut(&me) else { return };
             if count > 0 && dice.percent(50) {
                 self.kept.push(Item::Entry(entry).encode());
             } else {
@@ -104,7 +107,7 @@ impl Colluder {
         minor: u64,
         request: &PaymentRequest,
     ) -> Option<Entry> {
-        let place = Place {
+        let place = EntryFields {
             sequence: 0,
             previous: Hash([0; 32]),
             serial: Serial(1),
@@ -117,7 +120,7 @@ impl Colluder {
 
     /// Handles a payment request. A launderer pays every request with the same sequence number; a
     /// plain colluder ignores it.
-    pub(super) fn request(
+    pub(super) fn handle_request(
         &mut self,
         world: &mut World,
         me: u32,
@@ -131,7 +134,7 @@ impl Colluder {
         world.counters.double_spends += 1;
         for link in world.node(me).links.clone() {
             if world.peer(me, link) == Some(payee)
-                && let Some(frame) = forge::as_offer(world, me, &entry, None)
+                && let Some(frame) = forge::offer_frame(world, me, &entry, None)
             {
                 world.transmit(me, link, frame);
             }
@@ -143,7 +146,7 @@ impl Colluder {
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         self.waiting.truncate(WAITING_MAX);
         for entry in std::mem::take(&mut self.waiting) {
-            world.transmit(me, link, forge::as_item(&entry));
+            world.transmit(me, link, forge::item_frame(&entry));
         }
     }
 }

@@ -11,14 +11,14 @@ pub(in super::super) struct ClonedPhone {
 }
 
 impl ClonedPhone {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         if self.copied {
             return None;
         }
         let honest = (0..).zip(&world.nodes);
         let phones = honest.filter(|(_, at)| at.is_honest() && at.device.identity.is_some());
         let phones: Vec<u32> = phones.map(|(node, _)| node).collect();
-        let dice = world.schemes.get_mut(&me)?;
+        let dice = world.adversary_rngs.get_mut(&me)?;
         if dice.percent(70) {
             return Some(dice.between(60_000, 900_000)); // Wait, so that the victim has some history.
         }
@@ -42,7 +42,7 @@ pub(in super::super) struct RestoredBackup {
 }
 
 impl RestoredBackup {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         match self.backup.take() {
             None => self.backup = Some(world.node(me).device.disk.image()),
             Some(backup) => {
@@ -50,7 +50,7 @@ impl RestoredBackup {
                 world.node(me).device.replace_disk(backup);
             }
         }
-        let dice = world.schemes.get_mut(&me)?;
+        let dice = world.adversary_rngs.get_mut(&me)?;
         Some(dice.between(5 * 60_000, 30 * 60_000))
     }
 }

@@ -3,44 +3,44 @@
 
 use super::super::identity::START;
 use super::super::world::World;
-use super::forge::{self, Place};
+use super::forge::{self, EntryFields};
 use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::record::entry::{Entry, SignedHeader};
 use hundi_ledger::request::PaymentRequest;
 
 /// Amount paid for a request that names none, in minor units.
-const MINOR: u64 = 40;
+const DEFAULT_AMOUNT_MINOR: u64 = 40;
 /// Maximum number of payments queued for delivery.
 const WAITING_MAX: usize = 64;
 
 /// The route by which a payment reaches its payee.
 #[derive(Clone, Copy)]
-enum Way {
+enum Route {
     Offer,
-    ByOthers,
+    Relayed,
 }
 
 #[derive(Default)]
 pub(in super::super) struct DoubleSpender {
     /// Requests that will all be paid with the same sequence number.
-    asked: Vec<(u32, PaymentRequest)>,
+    requests: Vec<(u32, PaymentRequest)>,
     sequence: u32,
     previous: Option<(Hash, SignedHeader)>,
     spent: u64,
-    waiting: Vec<(u32, Way, Entry, Option<SignedHeader>)>,
+    waiting: Vec<(u32, Route, Entry, Option<SignedHeader>)>,
 }
 
 impl DoubleSpender {
-    pub(super) fn request(
+    pub(super) fn handle_request(
         &mut self,
         world: &mut World,
         me: u32,
         payee: u32,
         request: &PaymentRequest,
     ) -> bool {
-        self.asked.push((payee, request.clone()));
-        let Some(dice) = world.schemes.get_mut(&me) else { return true };
-        if self.asked.len() as u64 > dice.below(4) {
+        self.requests.push((payee, request.clone()));
+        let Some(dice) = world.adversary_rngs.get_mut(&me) else { return true };
+        if self.requests.len() as u64 > dice.below(4) {
             self.sign(world, me);
         }
         true
@@ -52,7 +52,7 @@ impl DoubleSpender {
         let Some(identity) = world.node(me).device.identity else { return };
         let time = START + (world.now_ms() / 1000) as u32;
         let previous = self.previous.clone();
-        let place = Place {
+        let place = EntryFields {
             sequence: self.sequence,
             previous: previous.as_ref().map_or(Hash([0; 32]), |(id, _)| *id),
             serial: Serial(1),
@@ -61,16 +61,16 @@ impl DoubleSpender {
             wrong_key: false,
         };
         let mut last = None;
-        for (payee, request) in std::mem::take(&mut self.asked) {
-            let minor = request.amount.map_or(MINOR, |amount| amount.minor());
+        for (payee, request) in std::mem::take(&mut self.requests) {
+            let minor = request.amount.map_or(DEFAULT_AMOUNT_MINOR, |amount| amount.minor());
             let Some(entry) = forge::payment(world, identity, &place, minor, &request) else {
                 continue;
             };
-            let Some(dice) = world.schemes.get_mut(&me) else { return };
-            let ways: &[Way] = match dice.below(3) {
-                0 => &[Way::Offer],
-                1 => &[Way::ByOthers],
-                _ => &[Way::Offer, Way::ByOthers],
+            let Some(dice) = world.adversary_rngs.get_mut(&me) else { return };
+            let ways: &[Route] = match dice.below(3) {
+                0 => &[Route::Offer],
+                1 => &[Route::Relayed],
+                _ => &[Route::Offer, Route::Relayed],
             };
             let header = previous.as_ref().map(|(_, header)| header.clone());
             for way in ways {
@@ -92,7 +92,7 @@ impl DoubleSpender {
         links.into_iter().for_each(|link| self.deliver(world, me, link));
     }
 
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         let links: Vec<u64> = world.node(me).links.iter().copied().collect();
         links.into_iter().for_each(|link| self.deliver(world, me, link));
         Some(30_000)
@@ -108,8 +108,10 @@ impl DoubleSpender {
         let mut kept = Vec::new();
         for (payee, way, entry, previous) in std::mem::take(&mut self.waiting) {
             let frame = match way {
-                Way::Offer if payee == peer => forge::as_offer(world, me, &entry, previous.clone()),
-                Way::ByOthers if payee != peer => Some(forge::as_item(&entry)),
+                Route::Offer if payee == peer => {
+                    forge::offer_frame(world, me, &entry, previous.clone())
+                }
+                Route::Relayed if payee != peer => Some(forge::item_frame(&entry)),
                 _ => None,
             };
             match frame {

@@ -3,18 +3,18 @@
 
 use super::super::identity::{Identity, START};
 use super::super::world::World;
-use super::forge::{self, Place};
+use super::forge::{self, EntryFields};
 use hundi_journal::input::Input;
 use hundi_ledger::id::{BankNumber, Hash, Serial};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::freeze::FreezeReason;
 
 /// Frames sent per link on each tick.
-const FRAMES: u64 = 12;
+const FRAMES_PER_TICK: u64 = 12;
 /// Number of keys that a crowder enrols. For a phone that replicates one author in four, those
 /// outside its scope exceed the number of such authors that it can store.
 const CROWD_MAX: u32 = 360;
-const CROWD_AT_ONCE: u32 = 40;
+const CROWD_PER_TICK: u32 = 40;
 /// First key number for a crowder's keys, above those of other adversaries.
 const CROWD_KEYS: u32 = 1 << 23;
 /// First key number for keys that are not enrolled at any bank.
@@ -24,10 +24,10 @@ const UNKNOWN_KEYS: u32 = 1 << 20;
 pub(in super::super) struct Flooder;
 
 impl Flooder {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         for link in world.node(me).links.clone() {
-            for _ in 0..FRAMES {
-                let dice = world.schemes.get_mut(&me)?;
+            for _ in 0..FRAMES_PER_TICK {
+                let dice = world.adversary_rngs.get_mut(&me)?;
                 let frame = if dice.percent(50) {
                     let mut frame = dice.bytes().to_vec();
                     frame[0] %= 20;
@@ -35,12 +35,12 @@ impl Flooder {
                 } else {
                     let number = UNKNOWN_KEYS + dice.below(1 << 16) as u32;
                     let stranger = Identity::new(world.seed, number, BankNumber(1));
-                    forge::as_item(&entry(world, me, stranger, 0)?)
+                    forge::item_frame(&junk_entry(world, me, stranger, 0)?)
                 };
                 world.transmit(me, link, frame);
             }
         }
-        let dice = world.schemes.get_mut(&me)?;
+        let dice = world.adversary_rngs.get_mut(&me)?;
         Some(dice.between(5_000, 60_000))
     }
 }
@@ -53,18 +53,18 @@ pub(in super::super) struct CertifiedFlooder {
 }
 
 impl CertifiedFlooder {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         for link in world.node(me).links.clone() {
             self.link_up(world, me, link);
         }
-        let dice = world.schemes.get_mut(&me)?;
+        let dice = world.adversary_rngs.get_mut(&me)?;
         Some(dice.between(10_000, 120_000))
     }
 
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(identity) = world.node(me).device.identity else { return };
-        for _ in 0..FRAMES {
-            let Some(dice) = world.schemes.get_mut(&me) else { return };
+        for _ in 0..FRAMES_PER_TICK {
+            let Some(dice) = world.adversary_rngs.get_mut(&me) else { return };
             // Half use increasing sequence numbers that outrun the relay window; the rest use
             // random low ones.
             let sequence = if dice.percent(50) {
@@ -73,8 +73,8 @@ impl CertifiedFlooder {
             } else {
                 dice.below(80) as u32
             };
-            let Some(entry) = entry(world, me, identity, sequence) else { return };
-            world.transmit(me, link, forge::as_item(&entry));
+            let Some(entry) = junk_entry(world, me, identity, sequence) else { return };
+            world.transmit(me, link, forge::item_frame(&entry));
         }
     }
 }
@@ -87,41 +87,41 @@ pub(in super::super) struct Crowder {
 }
 
 impl Crowder {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         let bank = me % u32::from(world.scenario.banks);
         let (customer, currency) = (world.node(me).customer?, Currency::new("INR").ok()?);
-        for _ in 0..CROWD_AT_ONCE {
+        for _ in 0..CROWD_PER_TICK {
             let number = CROWD_KEYS + me * CROWD_MAX + self.enrolled;
             let lost = Identity::new(world.seed, number, BankNumber(bank as u16 + 1));
             let (author, sealing) = (lost.author().key, lost.keys().sealing.public());
             let display_name = None;
             let enrol = Input::Enrol { customer, key: author, sealing, currency, display_name };
-            if !world.ask_bank(bank, enrol) {
+            if !world.send_to_bank(bank, enrol) {
                 break; // The bank is unavailable: retry later.
             }
             world.truth.owners.insert(lost.author(), me);
             world.truth.unsafe_keys.insert(lost.author());
-            world.ask_bank(bank, Input::Freeze { author, reason: FreezeReason::Lost });
+            world.send_to_bank(bank, Input::Freeze { author, reason: FreezeReason::Lost });
             self.enrolled += 1;
         }
-        world.note_act(me);
+        world.record_attack(me);
         (self.enrolled < CROWD_MAX).then_some(30_000)
     }
 }
 
 /// Forges a payment from `identity` to itself, with a random amount and previous hash.
-fn entry(
+fn junk_entry(
     world: &mut World,
     me: u32,
     identity: Identity,
     sequence: u32,
 ) -> Option<hundi_ledger::record::entry::Entry> {
     let time = START + (world.now_ms() / 1000) as u32;
-    let dice = world.schemes.get_mut(&me)?;
+    let dice = world.adversary_rngs.get_mut(&me)?;
     let (previous, minor) = (Hash(dice.bytes()), dice.between(1, 30));
     let request = forge::request(world, identity, time)?;
     let start = 30 * u64::from(sequence.min(100));
     let (serial, wrong_key) = (Serial(1), false);
-    let place = Place { sequence, previous, serial, start, time, wrong_key };
+    let place = EntryFields { sequence, previous, serial, start, time, wrong_key };
     forge::payment(world, identity, &place, minor, &request)
 }

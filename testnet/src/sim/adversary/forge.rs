@@ -22,7 +22,7 @@ const FREE_BODY_BYTES: usize = 80;
 
 /// Header fields of a forged entry: its position in the log and in its grant's spending.
 #[derive(Clone, Debug)]
-pub(super) struct Place {
+pub(super) struct EntryFields {
     pub(super) sequence: u32,
     pub(super) previous: Hash,
     pub(super) serial: Serial,
@@ -33,7 +33,7 @@ pub(super) struct Place {
     pub(super) wrong_key: bool,
 }
 
-impl Place {
+impl EntryFields {
     fn position(&self) -> Position {
         match self.sequence {
             0 => Position::First,
@@ -46,7 +46,7 @@ impl Place {
 pub(super) fn payment(
     world: &World,
     identity: Identity,
-    place: &Place,
+    place: &EntryFields,
     minor: u64,
     request: &PaymentRequest,
 ) -> Option<Entry> {
@@ -72,7 +72,7 @@ pub(super) fn refund(
 ) -> Option<Entry> {
     let header = original.header();
     let (serial, time) = (Serial::ENROLMENT, header.time);
-    let place = Place { sequence, previous, serial, start: 0, time, wrong_key: false };
+    let place = EntryFields { sequence, previous, serial, start: 0, time, wrong_key: false };
     let plaintext = Plaintext::Refund(Refund {
         payee: header.author,
         original: original.id(),
@@ -83,7 +83,12 @@ pub(super) fn refund(
 }
 
 /// Signs a zero-amount entry with an undecryptable body. Each `mark` yields a different entry.
-pub(super) fn free(world: &World, identity: Identity, place: &Place, mark: u8) -> Option<Entry> {
+pub(super) fn zero_amount_entry(
+    world: &World,
+    identity: Identity,
+    place: &EntryFields,
+    mark: u8,
+) -> Option<Entry> {
     let (network, keys) = (world.network.id(), identity.keys());
     let body = vec![mark; FREE_BODY_BYTES];
     let header = Header {
@@ -103,7 +108,7 @@ pub(super) fn free(world: &World, identity: Identity, place: &Place, mark: u8) -
 fn sign(
     world: &World,
     identity: Identity,
-    place: &Place,
+    place: &EntryFields,
     minor: u64,
     plaintext: &Plaintext,
     payee_sealing: &SealingKey,
@@ -154,13 +159,13 @@ pub(super) fn request(world: &World, payee: Identity, time: u32) -> Option<Payme
 }
 
 /// Encodes an entry as an item frame.
-pub(super) fn as_item(entry: &Entry) -> Vec<u8> {
+pub(super) fn item_frame(entry: &Entry) -> Vec<u8> {
     [&[TAG_ITEM], Item::Entry(entry.clone()).encode().as_slice()].concat()
 }
 
 /// Encodes an entry as an offer frame for its payee, with the certificates, grants and checkpoint
 /// on node `me`'s disk.
-pub(super) fn as_offer(
+pub(super) fn offer_frame(
     world: &mut World,
     me: u32,
     entry: &Entry,

@@ -2,8 +2,8 @@
 //! keys. It signs different records with the same versions as the real bank, and sends them to part
 //! of the mesh.
 
-use super::super::bank::Host;
-use super::super::random::{Dice, Purpose};
+use super::super::bank::BankHost;
+use super::super::random::{Prng, Purpose};
 use super::super::world::World;
 use hundi_journal::input::Input;
 use hundi_ledger::replica::{Key, Shelf};
@@ -12,18 +12,18 @@ use hundi_ledger::sync::TAG_ITEM;
 /// Maximum number of the twin's records kept for sending.
 const RECORDS_MAX: usize = 128;
 /// First PRNG stream number for twins: above those of devices and below those of banks.
-const TWINS: u32 = 1 << 23;
+const TWIN_STREAMS: u32 = 1 << 23;
 
 #[derive(Default)]
 pub(in super::super) struct TwoFacedBank {
-    twin: Option<Host>,
+    twin: Option<BankHost>,
     records: Vec<Vec<u8>>,
 }
 
 impl TwoFacedBank {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
-        if self.twin.is_none() && world.schemes.get_mut(&me)?.percent(40) {
-            self.copy(world, me);
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
+        if self.twin.is_none() && world.adversary_rngs.get_mut(&me)?.percent(40) {
+            self.start_twin(world, me);
         }
         if let Some(twin) = &mut self.twin {
             let now_ms = world.now_ms();
@@ -38,24 +38,24 @@ impl TwoFacedBank {
                 self.link_up(world, me, link);
             }
         }
-        Some(world.schemes.get_mut(&me)?.between(60_000, 600_000))
+        Some(world.adversary_rngs.get_mut(&me)?.between(60_000, 600_000))
     }
 
-    fn copy(&mut self, world: &mut World, me: u32) {
+    fn start_twin(&mut self, world: &mut World, me: u32) {
         let bank = me % u32::from(world.scenario.banks);
         let host = &world.hosts[bank as usize];
         if host.bank.is_none() {
             return;
         }
-        let entropy = Dice::new(world.seed, Purpose::Entropy(TWINS + me));
+        let entropy = Prng::new(world.seed, Purpose::Entropy(TWIN_STREAMS + me));
         self.twin = host.twin(world.seed, entropy);
         let number = host.number;
         world.truth.contradicting.insert(number);
-        world.truth.two_faced.insert(number);
+        world.truth.compromised.insert(number);
     }
 
     /// Returns the entries and double-spend proofs of the bank's authors that node `me` stores.
-    fn entries(world: &World, me: u32, twin: &Host) -> Vec<Vec<u8>> {
+    fn entries(world: &World, me: u32, twin: &BankHost) -> Vec<Vec<u8>> {
         let device = &world.nodes[me as usize].device;
         let Some(engine) = &device.engine else { return Vec::new() };
         let keys = engine.keys(&device.disk).into_iter();

@@ -24,11 +24,16 @@ pub(in super::super) struct LateClaimer {
 }
 
 impl LateClaimer {
-    pub(super) fn kept_back(&mut self) -> &mut Vec<Vec<u8>> {
+    pub(super) fn withheld_items(&mut self) -> &mut Vec<Vec<u8>> {
         &mut self.kept
     }
 
-    pub(super) fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn rewrite_frame(
+        &mut self,
+        world: &mut World,
+        me: u32,
+        bytes: Vec<u8>,
+    ) -> Vec<Vec<u8>> {
         let own = world.node(me).device.identity.map(|it| it.author());
         let Some((tag, item)) = bytes.split_first() else { return vec![bytes] };
         let keeps = match (*tag, Item::decode(&world.network.id(), item)) {
@@ -53,7 +58,7 @@ pub(in super::super) struct RefuseThenSubmit {
 }
 
 impl RefuseThenSubmit {
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         let device = &world.nodes[me as usize].device;
         if let Some(engine) = &device.engine {
             let views = engine.history(&device.disk).into_iter();
@@ -75,7 +80,7 @@ impl RefuseThenSubmit {
                 }
             }
         }
-        Some(world.schemes.get_mut(&me)?.between(60_000, 600_000))
+        Some(world.adversary_rngs.get_mut(&me)?.between(60_000, 600_000))
     }
 }
 

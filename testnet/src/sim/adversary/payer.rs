@@ -3,14 +3,14 @@
 
 use super::super::identity::START;
 use super::super::world::World;
-use super::forge::{self, Place};
+use super::forge::{self, EntryFields};
 use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::record::entry::Entry;
 use hundi_ledger::request::PaymentRequest;
 
 /// The way in which a payer breaks the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) enum Twist {
+pub(in super::super) enum Deviation {
     /// Dates payments 30 days in the past.
     Backdates,
     /// Understates the running total, so that a payment overlaps the previous one.
@@ -23,26 +23,26 @@ pub(in super::super) enum Twist {
     LongBranch,
 }
 
-const BRANCH: u32 = 20;
+const BRANCH_ENTRIES: u32 = 20;
 /// Maximum number of payments queued for delivery.
 const WAITING_MAX: usize = 64;
 
 /// A payer that applies one `Deviation` to its payments. It offers them to their payees or sends
 /// them to other peers.
-pub(in super::super) struct TwistedPayer {
-    twist: Twist,
+pub(in super::super) struct FaultyPayer {
+    twist: Deviation,
     sequence: u32,
     previous: Hash,
     spent: u64,
     waiting: Vec<(u32, Entry)>,
 }
 
-impl TwistedPayer {
-    pub(super) fn new(twist: Twist) -> Self {
+impl FaultyPayer {
+    pub(super) fn new(twist: Deviation) -> Self {
         Self { twist, sequence: 0, previous: Hash([0; 32]), spent: 0, waiting: Vec::new() }
     }
 
-    pub(super) fn request(
+    pub(super) fn handle_request(
         &mut self,
         world: &mut World,
         me: u32,
@@ -51,7 +51,7 @@ impl TwistedPayer {
     ) -> bool {
         let odd = !self.sequence.is_multiple_of(2);
         let now = START + (world.now_ms() / 1000) as u32;
-        let mut place = Place {
+        let mut place = EntryFields {
             sequence: self.sequence,
             previous: self.previous,
             serial: Serial(1),
@@ -60,11 +60,11 @@ impl TwistedPayer {
             wrong_key: false,
         };
         match self.twist {
-            Twist::Backdates => place.time = now - 30 * 24 * 3_600,
-            Twist::FalseTotal if odd => place.start = self.spent.saturating_sub(7),
-            Twist::BreaksNeighbours if odd => place.start = self.spent + 3,
-            Twist::WrongKey => place.wrong_key = true,
-            Twist::LongBranch if self.sequence == 3 => {
+            Deviation::Backdates => place.time = now - 30 * 24 * 3_600,
+            Deviation::FalseTotal if odd => place.start = self.spent.saturating_sub(7),
+            Deviation::BreaksNeighbours if odd => place.start = self.spent + 3,
+            Deviation::WrongKey => place.wrong_key = true,
+            Deviation::LongBranch if self.sequence == 3 => {
                 self.grow_branch(world, me, payee, request, now);
             }
             _ => {}
@@ -81,7 +81,7 @@ impl TwistedPayer {
         world: &mut World,
         me: u32,
         payee: u32,
-        place: &Place,
+        place: &EntryFields,
         minor: u64,
         request: &PaymentRequest,
     ) -> Option<()> {
@@ -91,7 +91,7 @@ impl TwistedPayer {
         self.previous = entry.id();
         self.spent = place.start + minor;
         // Withhold every fourth entry, so that peers see only the entries on either side.
-        let withheld = self.twist == Twist::BreaksNeighbours && place.sequence % 4 == 2;
+        let withheld = self.twist == Deviation::BreaksNeighbours && place.sequence % 4 == 2;
         if !withheld && self.waiting.len() < WAITING_MAX {
             self.waiting.push((payee, entry));
         }
@@ -109,10 +109,10 @@ impl TwistedPayer {
     ) {
         let stem = (self.sequence, self.previous, self.spent);
         (self.sequence, self.previous, self.spent) = (0, Hash([0; 32]), 0);
-        for _ in 0..BRANCH {
+        for _ in 0..BRANCH_ENTRIES {
             let (sequence, previous, start) = (self.sequence, self.previous, self.spent);
             let (serial, wrong_key) = (Serial(1), false);
-            let place = Place { sequence, previous, serial, start, time, wrong_key };
+            let place = EntryFields { sequence, previous, serial, start, time, wrong_key };
             if self.sign(world, me, payee, &place, 1, request).is_none() {
                 break;
             }
@@ -120,7 +120,7 @@ impl TwistedPayer {
         (self.sequence, self.previous, self.spent) = stem;
     }
 
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         self.deliver_everywhere(world, me);
         Some(60_000)
     }
@@ -136,13 +136,13 @@ impl TwistedPayer {
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(peer) = world.peer(me, link) else { return };
         for (payee, entry) in std::mem::take(&mut self.waiting) {
-            let stranger = world.schemes.get_mut(&me).is_some_and(|dice| dice.percent(30));
+            let stranger = world.adversary_rngs.get_mut(&me).is_some_and(|dice| dice.percent(30));
             if payee == peer {
-                if let Some(frame) = forge::as_offer(world, me, &entry, None) {
+                if let Some(frame) = forge::offer_frame(world, me, &entry, None) {
                     world.transmit(me, link, frame);
                 }
             } else if stranger {
-                world.transmit(me, link, forge::as_item(&entry));
+                world.transmit(me, link, forge::item_frame(&entry));
             } else {
                 self.waiting.push((payee, entry));
             }

@@ -16,7 +16,12 @@ const TAG_REPLY: u8 = 17;
 pub(in super::super) struct Withholder;
 
 impl Withholder {
-    pub(super) fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn rewrite_frame(
+        &mut self,
+        world: &mut World,
+        me: u32,
+        bytes: Vec<u8>,
+    ) -> Vec<Vec<u8>> {
         let own = world.node(me).device.identity.map(|it| it.author());
         let item = bytes.strip_prefix(&[TAG_ITEM]);
         let item = item.and_then(|item| Item::decode(&world.network.id(), item).ok());
@@ -29,7 +34,7 @@ impl Withholder {
 pub(in super::super) struct SelectiveRelay;
 
 impl SelectiveRelay {
-    pub(super) fn sends(&mut self, world: &mut World, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn rewrite_frame(&mut self, world: &mut World, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         let item = bytes.strip_prefix(&[TAG_ITEM]);
         let key = item.and_then(|item| Item::decode(&world.network.id(), item).ok());
         let dropped = key.map(|item| Key::of(&item)).is_some_and(|key| match key {
@@ -44,7 +49,7 @@ impl SelectiveRelay {
 pub(in super::super) struct SilentPayee;
 
 impl SilentPayee {
-    pub(super) fn sends(&mut self, world: &mut World, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn rewrite_frame(&mut self, world: &mut World, bytes: Vec<u8>) -> Vec<Vec<u8>> {
         let receipt = match bytes.split_first() {
             Some((&TAG_REPLY, _)) => true,
             Some((&TAG_ITEM, item)) => {
@@ -57,33 +62,33 @@ impl SilentPayee {
 }
 
 /// Maximum number of frames that a replayer records.
-const REMEMBERED_MAX: usize = 64;
+const RECORDED_MAX: usize = 64;
 
 /// Records its outgoing frames and replays them on all of its links.
 #[derive(Default)]
 pub(in super::super) struct Replayer {
-    said: Vec<Vec<u8>>,
+    recorded: Vec<Vec<u8>>,
 }
 
 impl Replayer {
-    pub(super) fn sends(&mut self, bytes: Vec<u8>) -> Vec<Vec<u8>> {
-        if self.said.len() < REMEMBERED_MAX {
-            self.said.push(bytes.clone());
+    pub(super) fn rewrite_frame(&mut self, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+        if self.recorded.len() < RECORDED_MAX {
+            self.recorded.push(bytes.clone());
         }
         vec![bytes]
     }
 
-    pub(super) fn moment(&mut self, world: &mut World, me: u32) -> Option<u64> {
+    pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         for link in world.node(me).links.clone() {
-            let at = world.schemes.get_mut(&me)?.below(self.said.len() as u64) as usize;
-            if let Some(frame) = self.said.get(at).cloned() {
+            let at = world.adversary_rngs.get_mut(&me)?.below(self.recorded.len() as u64) as usize;
+            if let Some(frame) = self.recorded.get(at).cloned() {
                 world.transmit(me, link, frame);
             }
         }
-        let dice = world.schemes.get_mut(&me)?;
+        let dice = world.adversary_rngs.get_mut(&me)?;
         // Occasionally clear the recording to make room for newer frames.
         if dice.percent(10) {
-            self.said.clear();
+            self.recorded.clear();
         }
         Some(dice.between(2_000, 30_000))
     }
@@ -96,7 +101,12 @@ pub(in super::super) struct StaleCheckpoint {
 }
 
 impl StaleCheckpoint {
-    pub(super) fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
+    pub(super) fn rewrite_frame(
+        &mut self,
+        world: &mut World,
+        me: u32,
+        bytes: Vec<u8>,
+    ) -> Vec<Vec<u8>> {
         let Some(identity) = world.node(me).device.identity else { return vec![bytes] };
         let newest = world.node(me).device.disk.item(&Key::Checkpoint(identity.author()));
         if self.first.is_none() {
@@ -126,8 +136,13 @@ impl StaleCheckpoint {
 pub(in super::super) struct LiarInSync;
 
 impl LiarInSync {
-    pub(super) fn sends(&mut self, world: &mut World, me: u32, bytes: Vec<u8>) -> Vec<Vec<u8>> {
-        let Some(dice) = world.schemes.get_mut(&me) else { return vec![bytes] };
+    pub(super) fn rewrite_frame(
+        &mut self,
+        world: &mut World,
+        me: u32,
+        bytes: Vec<u8>,
+    ) -> Vec<Vec<u8>> {
+        let Some(dice) = world.adversary_rngs.get_mut(&me) else { return vec![bytes] };
         let sync = bytes.first().is_some_and(|tag| *tag <= TAG_SYNC_LAST && *tag != TAG_ITEM);
         if !sync {
             return vec![bytes];

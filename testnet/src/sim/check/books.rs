@@ -4,27 +4,27 @@
 //! each. Double-spend losses are checked in [`super::loss`].
 
 use super::super::Invariant;
-use super::super::bank::Told;
+use super::super::bank::Committed;
 use super::super::identity::START;
 use super::super::world::World;
-use super::Books;
+use super::ObservedJournal;
 use hundi_journal::audit::Finding;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::transaction::Key;
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::record::checkpoint::Outcome;
 
-impl Books {
+impl ObservedJournal {
     /// Applies the next durable journal event.
     pub(in super::super) fn feed(&mut self, event: &Event, network: &NetworkId) {
         self.auditor.feed(event);
         self.losses.feed(event, network);
         if let Some(id) = event.record_id() {
-            self.lacking.remove(&id);
+            self.missing_operations.remove(&id);
         }
         for transaction in &event.transactions {
             if let Key::Operation(reference) = transaction.key() {
-                self.lacking.remove(&reference);
+                self.missing_operations.remove(&reference);
             }
         }
         let at_ms = 1_000 * event.at.saturating_sub(START.into());
@@ -51,14 +51,17 @@ impl Books {
 
 impl World {
     /// Feeds newly durable journal events to the checkers, and reports any violation.
-    pub(in super::super) fn books_events(&mut self, bank: u32, told: &Told) {
+    pub(in super::super) fn check_committed(&mut self, bank: u32, told: &Committed) {
         let network = self.network.id();
         let canary = self.canary;
-        self.witness.told(bank, &network, told, canary);
+        self.recorder.record_committed(bank, &network, told, canary);
         let Some(books) = self.truth.books.get_mut(bank as usize) else { return };
         let settled = books.settled.len();
         for event in &told.events {
-            books.feed(&canary.map_or_else(|| event.clone(), |bug| bug.bend(event)), &network);
+            books.feed(
+                &canary.map_or_else(|| event.clone(), |bug| bug.corrupt_event(event)),
+                &network,
+            );
             match &event.change {
                 Change::GrantIssued { grant, id, .. } => {
                     self.truth.grants.insert((grant.author, *id));
@@ -73,26 +76,27 @@ impl World {
         self.counters.settled += (books.settled.len() - settled) as u64;
         // A compromised bank's journal may at any time import payments that its rogue twin settled.
         let number = self.hosts.get(bank as usize).map(|host| host.number);
-        let in_two_hands = number.is_some_and(|number| self.truth.two_faced.contains(&number));
-        if let Some(what) = books.losses.beyond.take().filter(|_| !in_two_hands) {
-            self.violated(Invariant::LossRule, format!("bank {bank}: {what}"));
+        let is_compromised = number.is_some_and(|number| self.truth.compromised.contains(&number));
+        if let Some(what) = books.losses.violation.take().filter(|_| !is_compromised) {
+            self.report_violation(Invariant::LossRule, format!("bank {bank}: {what}"));
         }
         let Some(books) = self.truth.books.get_mut(bank as usize) else { return };
         let found = books.auditor.findings().get(books.findings..).unwrap_or_default();
         books.findings += found.len();
         if let Some(finding) = found.first() {
             let (invariant, what) = (invariant_of(finding), format!("bank {bank}: {finding}"));
-            self.violated(invariant, what);
+            self.report_violation(invariant, what);
         }
     }
 
     /// Asserts that a bank about to publish has either stopped or has every operation from its
     /// operations file in its journal.
-    pub(in super::super) fn goes_on(&mut self, bank: u32) {
-        let lacking = self.truth.books.get(bank as usize).map_or(0, |books| books.lacking.len());
+    pub(in super::super) fn check_journal_is_current(&mut self, bank: u32) {
+        let lacking =
+            self.truth.books.get(bank as usize).map_or(0, |books| books.missing_operations.len());
         if lacking > 0 && !self.hosts[bank as usize].is_stopped() {
             let what = format!("bank {bank} goes on without {lacking} operations of its file");
-            self.violated(Invariant::Durable, what);
+            self.report_violation(Invariant::Durable, what);
         }
     }
 }

@@ -27,7 +27,7 @@ fn minutes_max(nodes: usize) -> u64 {
 impl World {
     /// Runs the recovery phase (calm): stops all faults, then requires settlement and convergence
     /// within `minutes_max`.
-    pub(in super::super) fn calm_down(&mut self) {
+    pub(in super::super) fn run_calm(&mut self) {
         self.end_storm();
         let honest = self.honest_nodes();
         for minute in 1.. {
@@ -35,13 +35,14 @@ impl World {
             if self.violation.is_some() || self.stopped {
                 return;
             }
-            let Some((invariant, what)) = self.unfinished() else {
+            let Some((invariant, what)) = self.unmet_condition() else {
                 self.counters.calm_minutes = minute;
-                self.witness_moment(true);
+                self.record_snapshot(true);
                 return self.inspect();
             };
             if minute >= minutes_max(honest.len()) {
-                return self.violated(invariant, format!("after {minute} calm minutes {what}"));
+                return self
+                    .report_violation(invariant, format!("after {minute} calm minutes {what}"));
             }
         }
     }
@@ -53,16 +54,16 @@ impl World {
 
     fn end_storm(&mut self) {
         self.phase = Phase::Calm;
-        self.air.sides = None;
+        self.radio.sides = None;
         // Clear pending crashes first, because cutting a link could trigger one.
         for at in &mut self.nodes {
-            (at.fuse, at.crash_unsynced, at.away) = (None, false, false);
-            at.device.mend();
+            (at.crash_countdown, at.crash_unsynced, at.away) = (None, false, false);
+            at.device.clear_disk_faults();
         }
         for node in 0..self.nodes.len() as u32 {
             self.cut_links(node);
         }
-        self.faults_pass();
+        self.end_radio_faults();
         let honest = self.honest_nodes();
         for (node, at) in (0..).zip(&mut self.nodes) {
             if !at.is_honest() {
@@ -136,7 +137,7 @@ impl World {
     }
 
     /// Returns the first liveness condition that does not hold yet, if any.
-    fn unfinished(&self) -> Option<(Invariant, String)> {
+    fn unmet_condition(&self) -> Option<(Invariant, String)> {
         let honest = self.honest_nodes();
         if let Some(node) = honest.iter().find(|node| !self.nodes[**node as usize].device.is_up()) {
             return Some((Invariant::Durable, format!("node {node} is down")));
@@ -150,7 +151,7 @@ impl World {
         }
         let payments = self.truth.payments.iter();
         let mut open = payments.filter_map(|(id, known)| {
-            self.unsettled(id, known, |node| !self.hears_only_from_bank(node, known))
+            self.unsettled(id, known, |node| !self.learns_only_from_bank(node, known))
         });
         open.next()
     }
@@ -194,7 +195,7 @@ impl World {
             let what = format!("nodes {first} and {other} hold other proofs");
             return Some((Invariant::Evidence, what));
         }
-        if let Some(author) = self.unproven(honest, &held) {
+        if let Some(author) = self.find_unproven_cheat(honest, &held) {
             let what =
                 format!("{author} contradicts itself on honest disks, and nobody has a proof");
             return Some((Invariant::Evidence, what));
@@ -212,7 +213,7 @@ impl World {
 
     /// Finds an author with contradicting entries on honest disks, at least one of them still being
     /// relayed, but no double-spend proof.
-    fn unproven(&self, honest: &[u32], proven: &[AuthorId]) -> Option<AuthorId> {
+    fn find_unproven_cheat(&self, honest: &[u32], proven: &[AuthorId]) -> Option<AuthorId> {
         let network = self.network.id();
         let mut claims: BTreeMap<AuthorId, BTreeMap<Hash, (Claim, bool)>> = BTreeMap::new();
         for node in honest {
@@ -223,7 +224,7 @@ impl World {
                     && let Ok(Item::Entry(entry)) = Item::decode(&network, item)
                 {
                     let claim = Claim::of(entry.header(), id);
-                    if let Some(open) = self.is_open(honest, &author, &claim) {
+                    if let Some(open) = self.is_undecided(honest, &author, &claim) {
                         claims.entry(author).or_default().insert(id, (claim, open));
                     }
                 }
@@ -239,7 +240,7 @@ impl World {
     /// Whether an entry still awaits its bank's decision, or `None` if no honest node would relay
     /// it. A payee stores refused and late entries privately if they are beyond the relay window or
     /// their grant has expired.
-    fn is_open(&self, honest: &[u32], author: &AuthorId, claim: &Claim) -> Option<bool> {
+    fn is_undecided(&self, honest: &[u32], author: &AuthorId, claim: &Claim) -> Option<bool> {
         let admitted = honest.iter().filter_map(|node| {
             let device = &self.nodes[*node as usize].device;
             let engine = device.engine.as_ref()?;
@@ -268,7 +269,7 @@ impl World {
     /// Whether a node can learn a payment's outcome only from its bank. After the claim deadline, a
     /// small phone stores nothing about the payer, and a filtering gateway sends relays no outcome.
     /// The bank visit phase checks these cases instead.
-    fn hears_only_from_bank(&self, node: u32, known: &ObservedPayment) -> bool {
+    fn learns_only_from_bank(&self, node: u32, known: &ObservedPayment) -> bool {
         let engine = self.nodes[node as usize].device.engine.as_ref();
         let is_cut_off = engine.is_some_and(|it| it.replica().is_outside(&known.author))
             || (0..self.scenario.gateways).any(|site| self.filters(site));
@@ -290,8 +291,8 @@ impl World {
         let accepted =
             known.accepted_by.is_some() && known.accepted_by == known.payee.and_then(key_of);
         let has_copy = accepted || known.signed && kept == Some(known.author);
-        let other_books = self.truth.two_faced.contains(&known.author.bank);
-        if !has_copy || !known.pays || other_books || self.is_taken_back(&known.author, id) {
+        let other_books = self.truth.compromised.contains(&known.author.bank);
+        if !has_copy || !known.is_payment || other_books || self.is_rolled_back(&known.author, id) {
             return None;
         }
         let unsettled = |what: &str| Some((Invariant::NoLoss, format!("payment {id} {what}")));
@@ -329,7 +330,7 @@ impl World {
     pub(super) fn may_refuse(&self, known: &ObservedPayment) -> bool {
         let copied = |payee: &Node| {
             let mut authors = payee.identities.iter().map(|it| it.author());
-            !payee.is_honest() || authors.any(|author| !self.is_safe(&author))
+            !payee.is_honest() || authors.any(|author| !self.is_honest_key(&author))
         };
         known.refused || known.payee.is_none_or(|payee| copied(&self.nodes[payee as usize]))
     }
@@ -371,40 +372,40 @@ impl World {
         // A phone's last visit may have halted a restored bank, so run any pending operator visit.
         for bank in 0..self.hosts.len() as u32 {
             if self.hosts[bank as usize].operator_called {
-                self.operator_comes(bank);
+                self.recover_halted_bank(bank);
             }
         }
         let minutes = u64::from(self.scenario.expiry_minutes + self.scenario.claim_minutes);
         let wait_ms = 60_000 * minutes + 9 * 24 * 3_600_000;
-        self.claim_what_was_kept_back();
+        self.submit_withheld_items();
         for _ in 0..3 {
-            self.schedule.forget_all();
-            self.pass_quietly(wait_ms);
+            self.schedule.clear();
+            self.skip_idle_time(wait_ms);
             for bank in 0..self.hosts.len() as u32 {
-                self.ask_bank(bank, Input::Tick);
+                self.send_to_bank(bank, Input::Tick);
                 let open = self.hosts[bank as usize].bank.iter().flat_map(|bank| bank.cases());
                 let open: Vec<_> = open.filter(|(_, case)| case.closed.is_none()).collect();
                 let open: Vec<_> = open.into_iter().map(|(author, _)| *author).collect();
                 for author in open {
-                    self.ask_bank(bank, Input::CloseCase { author, denied: Vec::new() });
+                    self.send_to_bank(bank, Input::CloseCase { author, denied: Vec::new() });
                 }
                 let told = self.hosts[bank as usize].sync();
-                self.books_events(bank, &told);
+                self.check_committed(bank, &told);
             }
-            self.claim_what_was_kept_back();
+            self.submit_withheld_items();
         }
         for bank in 0..self.hosts.len() as u32 {
             let told = self.hosts[bank as usize].sync();
-            self.books_events(bank, &told);
+            self.check_committed(bank, &told);
         }
         for bank in 0..self.hosts.len() {
-            if let Some((invariant, what)) = self.wrong_in_the_end(bank) {
-                self.violated(invariant, format!("bank {bank}: {what}"));
+            if let Some((invariant, what)) = self.final_journal_violation(bank) {
+                self.report_violation(invariant, format!("bank {bank}: {what}"));
             }
         }
     }
 
-    fn wrong_in_the_end(&self, at: usize) -> Option<(Invariant, String)> {
+    fn final_journal_violation(&self, at: usize) -> Option<(Invariant, String)> {
         let host = &self.hosts[at];
         let bank = host.bank.as_ref()?;
         let mut replayed = Bank::new(self.network.clone(), host.number, Profile::default())?;
@@ -418,8 +419,8 @@ impl World {
             return Some((Invariant::Durable, "its events replay to another state".into()));
         }
         let books = self.truth.books.get(at)?;
-        if !books.lacking.is_empty() {
-            let what = format!("lacks {} operations of its file", books.lacking.len());
+        if !books.missing_operations.is_empty() {
+            let what = format!("lacks {} operations of its file", books.missing_operations.len());
             return Some((Invariant::Durable, what));
         }
         let audited = Auditor::clone(&books.auditor).finish();
@@ -444,7 +445,7 @@ impl World {
         }
         let payments = self.truth.payments.iter();
         let own = payments.filter(|(_, known)| known.author.bank == host.number);
-        let lost = own.clone().find_map(|(id, known)| self.lost(bank, id, known));
+        let lost = own.clone().find_map(|(id, known)| self.loss_violation(bank, id, known));
         lost.or_else(|| {
             own.clone().find_map(|(id, known)| {
                 let why = self.should_be_paid(at, id, known)?;
@@ -455,10 +456,15 @@ impl World {
 
     /// Checks I2 at the end of the run: a payment that an honest payee accepted must be paid if it
     /// reached the bank in time and precedes all of its payer's double spends.
-    fn lost(&self, bank: &Bank, id: &Hash, known: &ObservedPayment) -> Option<(Invariant, String)> {
+    fn loss_violation(
+        &self,
+        bank: &Bank,
+        id: &Hash,
+        known: &ObservedPayment,
+    ) -> Option<(Invariant, String)> {
         let payee_honest = known.payee.is_some_and(|it| self.nodes[it as usize].is_honest());
-        let taken_back = self.is_taken_back(&known.author, id);
-        if known.accepted_by.is_none() || !known.pays || !payee_honest || taken_back {
+        let taken_back = self.is_rolled_back(&known.author, id);
+        if known.accepted_by.is_none() || !known.is_payment || !payee_honest || taken_back {
             return None;
         }
         let entry = bank.entry(id)?;
@@ -477,7 +483,7 @@ impl World {
             // The rogue twin settled the payment, so it counts as timely, but its reserve was
             // already released.
             Some(Outcome::RejectedUncovered)
-                if self.truth.two_faced.contains(&known.author.bank)
+                if self.truth.compromised.contains(&known.author.bank)
                     && self.reached_late(&known.author, id) =>
             {
                 None

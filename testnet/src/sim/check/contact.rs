@@ -47,19 +47,19 @@ impl Contacts {
 /// A bank's potential evidence against payments (entry headers and freezes), with arrival times in
 /// milliseconds since the run began.
 #[derive(Default)]
-pub(in super::super) struct Knowledge {
+pub(in super::super) struct BankEvidence {
     claims: BTreeMap<PublicKey, Vec<(Claim, u64)>>,
     frozen: BTreeMap<PublicKey, u64>,
     /// The payee of each entry.
     payees: BTreeMap<Hash, AuthorId>,
 }
 
-impl Knowledge {
+impl BankEvidence {
     /// Applies one change from a durable journal event.
     pub(super) fn feed(&mut self, step: &Change, at_ms: u64, network: &NetworkId) {
         match step {
             Change::EntryReceived { header, .. } | Change::HeaderReceived { header } => {
-                self.claims(header, at_ms, network);
+                self.record_claim(header, at_ms, network);
             }
             Change::EntryOpened { entry, opened } => {
                 self.payees.insert(*entry, opened.payee());
@@ -71,7 +71,7 @@ impl Knowledge {
         }
     }
 
-    fn claims(&mut self, signed: &SignedHeader, at_ms: u64, network: &NetworkId) {
+    fn record_claim(&mut self, signed: &SignedHeader, at_ms: u64, network: &NetworkId) {
         let header = &signed.header;
         let claim = Claim::of(header, header.id(network));
         let known = self.claims.entry(header.author.key).or_default();
@@ -82,7 +82,7 @@ impl Knowledge {
 
     /// Returns the times at which the bank obtained evidence against an entry: a contradicting
     /// header or a freeze.
-    fn against(&self, author: &PublicKey, entry: &Hash) -> impl Iterator<Item = u64> + '_ {
+    fn times_against(&self, author: &PublicKey, entry: &Hash) -> impl Iterator<Item = u64> + '_ {
         let known = self.claims.get(author).map(Vec::as_slice).unwrap_or_default();
         let own = known.iter().find(|(claim, _)| claim.id == *entry).map(|(claim, _)| *claim);
         let others =
@@ -93,16 +93,18 @@ impl Knowledge {
 
 impl World {
     /// Records a link as a contact if it kept a phone in sync with a running bank for long enough.
-    pub(in super::super) fn note_contact(&mut self, id: u64, link: &Link) {
+    pub(in super::super) fn record_contact(&mut self, id: u64, link: &Link) {
         let now_ms = self.now_ms();
         for (phone, site) in [(link.ends[0], link.ends[1]), (link.ends[1], link.ends[0])] {
             let (at, gateway) = (&self.nodes[phone as usize], &self.nodes[site as usize]);
-            let (Some(bank), Some(engine)) = (gateway.site, &at.device.engine) else { continue };
+            let (Some(bank), Some(engine)) = (gateway.gateway_of, &at.device.engine) else {
+                continue;
+            };
             let host = &self.hosts[bank as usize];
             let peer = engine.peers().into_iter().find(|peer| peer.link == LinkId(id));
             let told = peer.is_some_and(|peer| peer.in_sync == Some(true));
             let works = gateway.device.is_up() && host.bank.is_some() && !host.is_stopped();
-            if at.site.is_none() && told && works && link.since_ms + CONTACT_MS <= now_ms {
+            if at.gateway_of.is_none() && told && works && link.since_ms + CONTACT_MS <= now_ms {
                 let contacts = self.truth.contacts.0.entry((phone, bank)).or_default();
                 contacts.push((link.since_ms, now_ms));
             }
@@ -129,10 +131,10 @@ impl World {
                 if self.violation.is_some() || self.stopped {
                     return;
                 }
-                let Some(what) = self.untold(visitors) else { break };
+                let Some(what) = self.undelivered_outcome(visitors) else { break };
                 if minute >= VISIT_MINUTES {
                     let what = format!("after {minute} minutes with its bank {what}");
-                    return self.violated(Invariant::PayeeLearns, what);
+                    return self.report_violation(Invariant::PayeeLearns, what);
                 }
             }
         }
@@ -140,14 +142,14 @@ impl World {
 
     /// Describes a settled payment that its payee does not show as settled, or a decided one that
     /// its payer shows as pending.
-    fn untold(&self, visitors: &[u32]) -> Option<String> {
+    fn undelivered_outcome(&self, visitors: &[u32]) -> Option<String> {
         let mut keys = BTreeMap::new();
         for node in visitors {
             let key = self.nodes[*node as usize].device.identity.map(|it| it.author());
-            keys.extend(key.filter(|key| self.is_safe(key)).map(|key| (key, *node)));
+            keys.extend(key.filter(|key| self.is_honest_key(key)).map(|key| (key, *node)));
         }
         for (host, books) in self.hosts.iter().zip(&self.truth.books) {
-            if self.truth.two_faced.contains(&host.number) {
+            if self.truth.compromised.contains(&host.number) {
                 continue;
             }
             for (id, payee) in &books.knowledge.payees {
@@ -157,7 +159,7 @@ impl World {
                 // payee.
                 let is_forgotten = self.truth.contradicting.contains(&host.number)
                     && host.bank.as_ref().is_some_and(|it| !it.authors().contains_key(&payee.key));
-                let is_excused = is_forgotten || self.truth.taken_back.contains(id);
+                let is_excused = is_forgotten || self.truth.rolled_back.contains(id);
                 let Some(node) = node.filter(|_| !is_excused) else { continue };
                 let device = &self.nodes[*node as usize].device;
                 let view = device.engine.as_ref().and_then(|it| it.payment(id, &device.disk));
@@ -175,7 +177,7 @@ impl World {
     }
 
     /// Whether any bank has recorded `node` as the payee of `entry`.
-    pub(in super::super) fn pays(&self, entry: &Hash, node: u32) -> bool {
+    pub(in super::super) fn is_payee_of(&self, entry: &Hash, node: u32) -> bool {
         let me = self.nodes[node as usize].device.identity.map(|it| it.author());
         let mut books = self.truth.books.iter();
         me.is_some() && books.any(|books| books.knowledge.payees.get(entry).copied() == me)
@@ -189,7 +191,7 @@ impl World {
         id: &Hash,
         known: &ObservedPayment,
     ) -> Option<String> {
-        let accepted_ms = known.accepted_ms.filter(|_| known.pays)?;
+        let accepted_ms = known.accepted_ms.filter(|_| known.is_payment)?;
         let payee = known.payee?;
         let now = self.nodes[payee as usize].device.identity.map(|it| it.author());
         let (host, books) = (&self.hosts[at], &self.truth.books[at]);
@@ -201,7 +203,7 @@ impl World {
         };
         let excused = excused
             || known.accepted_by != now
-            || !now.is_some_and(|key| self.is_safe(&key))
+            || !now.is_some_and(|key| self.is_honest_key(&key))
             || self.truth.contradicting.contains(&host.number);
         if excused {
             return None;
@@ -214,7 +216,7 @@ impl World {
         if !books.received.contains_key(id) {
             return in_time.then(|| "never reached the bank, and its payee did".into());
         }
-        let mut against = books.knowledge.against(&known.author.key, id).peekable();
+        let mut against = books.knowledge.times_against(&known.author.key, id).peekable();
         let known_to_bank = against.peek().is_some();
         let knew = |at_ms: u64| {
             let told_ms = if at_ms < accepted_ms { at_ms + PUBLISHED_MS } else { at_ms };

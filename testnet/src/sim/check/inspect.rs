@@ -15,7 +15,7 @@ impl World {
     /// Checks every node's storage, and schedules the next check during the fault phase (storm).
     pub(in super::super) fn inspect(&mut self) {
         for node in 0..self.nodes.len() as u32 {
-            self.storage_is_bounded(node);
+            self.check_storage_bound(node);
         }
         if self.is_stormy() {
             self.schedule.after(INSPECT_MS, Event::Inspect);
@@ -25,7 +25,7 @@ impl World {
     /// Checks I8. Apart from its own payments, a device may store per author at most two entries
     /// for each sequence number in the relay window, its share of the cache, and the undecided
     /// entries that a wallet keeps for delivery.
-    fn storage_is_bounded(&mut self, node: u32) {
+    fn check_storage_bound(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };
         let most = BRANCHES_MAX * (CARRY_WINDOW as usize + 1) + CACHED_ENTRIES_MAX;
@@ -41,7 +41,7 @@ impl World {
         let held = engine.replica().authors().map(|it| (others(it), *it));
         if let Some((held, author)) = held.max().filter(|(held, _)| *held > most) {
             let what = format!("node {node} holds {held} entries of {author}");
-            self.violated(Invariant::Bounded, what);
+            self.report_violation(Invariant::Bounded, what);
         }
     }
 }

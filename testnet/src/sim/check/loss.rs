@@ -30,17 +30,17 @@ pub(in super::super) struct Losses {
     /// Contested entries that await payment, with their payers.
     waiting: BTreeMap<Hash, PublicKey>,
     /// Description of the first violation of the loss rule.
-    pub(super) beyond: Option<String>,
+    pub(super) violation: Option<String>,
 }
 
 impl Losses {
     pub(super) fn feed(&mut self, event: &Event, network: &NetworkId) {
         for step in event.steps() {
-            self.follow(step, event.at, network);
+            self.apply_change(step, event.at, network);
         }
     }
 
-    fn follow(&mut self, step: Change, at: u64, network: &NetworkId) {
+    fn apply_change(&mut self, step: Change, at: u64, network: &NetworkId) {
         match step {
             Change::Enrolled { author, customer, .. } => {
                 self.customers.insert(author, customer);
@@ -64,7 +64,7 @@ impl Losses {
             Change::Decided { entry, outcome, .. } => {
                 self.waiting.remove(&entry);
                 match outcome {
-                    Outcome::Settled => self.came_in_time(&entry),
+                    Outcome::Settled => self.check_deadline(&entry),
                     // A returned payment frees its share of the guarantee.
                     Outcome::Returned => drop(self.provisional.remove(&entry)),
                     _ => {}
@@ -77,15 +77,15 @@ impl Losses {
                 let until = self.claims_until.get(&(author, serial));
                 let kept = self.contradicted.get(&author).is_some_and(|found| until > Some(found));
                 if kept && self.waiting.values().any(|payer| *payer == author) {
-                    self.found(format!(
+                    self.record_violation(format!(
                         "{} returns to a cheat while others wait",
                         released.minor()
                     ));
                 }
             }
             Change::PaidProvisionally { entry, party, from_guarantee, .. } => {
-                self.came_in_time(&entry);
-                self.draw(&entry, party, from_guarantee.minor());
+                self.check_deadline(&entry);
+                self.draw_on_guarantee(&entry, party, from_guarantee.minor());
             }
             Change::TakenBack { entry, .. } => {
                 self.provisional.remove(&entry);
@@ -94,15 +94,15 @@ impl Losses {
         }
     }
 
-    fn came_in_time(&mut self, entry: &Hash) {
+    fn check_deadline(&mut self, entry: &Hash) {
         let Some((author, serial, Some(at))) = self.entries.get(entry) else { return };
         let late = self.claims_until.get(&(*author, *serial)).is_some_and(|until| at >= until);
         if late && !self.settled_before.contains(entry) {
-            self.found(format!("entry {entry} came when claims were over, and is paid"));
+            self.record_violation(format!("entry {entry} came when claims were over, and is paid"));
         }
     }
 
-    fn draw(&mut self, entry: &Hash, party: Party, minor: u64) {
+    fn draw_on_guarantee(&mut self, entry: &Hash, party: Party, minor: u64) {
         let Some((author, ..)) = self.entries.get(entry) else { return };
         let Some(customer) = self.customers.get(author).copied() else { return };
         self.provisional.insert(*entry, (customer, party, minor));
@@ -115,11 +115,11 @@ impl Losses {
         }
         if all > guarantee || 2 * to_one > guarantee {
             let what = format!("{all} of a guarantee of {guarantee} drawn, {to_one} by one payee");
-            self.found(what);
+            self.record_violation(what);
         }
     }
 
-    fn found(&mut self, what: String) {
-        self.beyond.get_or_insert(what);
+    fn record_violation(&mut self, what: String) {
+        self.violation.get_or_insert(what);
     }
 }

@@ -2,7 +2,7 @@
 //! bank's journal, and no honest party is accused.
 
 use super::super::Invariant;
-use super::super::people::Wish;
+use super::super::people::PendingCommand;
 use super::super::world::{Phase, World};
 use super::ObservedPayment;
 use hundi_engine::Event;
@@ -20,12 +20,12 @@ const TAG_OFFER: u8 = 16;
 
 impl World {
     /// Checks that any entry of the sender's own in an outgoing frame is already durable (I7).
-    pub(in super::super) fn leaves(&mut self, node: u32, bytes: &[u8]) {
+    pub(in super::super) fn check_outgoing_frame(&mut self, node: u32, bytes: &[u8]) {
         match bytes.split_first() {
-            Some((&TAG_ITEM, item)) => self.leaves_as_item(node, item),
+            Some((&TAG_ITEM, item)) => self.check_outgoing_item(node, item),
             Some((&TAG_OFFER, offer)) => {
                 if let Ok(offer) = Offer::decode(offer) {
-                    self.leaves_as_item(node, &offer.entry);
+                    self.check_outgoing_item(node, &offer.entry);
                 }
             }
             _ => {}
@@ -33,21 +33,21 @@ impl World {
     }
 
     /// Checks that an honest node does not send its own entry before it is durable (I7).
-    pub(in super::super) fn leaves_as_item(&mut self, node: u32, item: &[u8]) {
+    pub(in super::super) fn check_outgoing_item(&mut self, node: u32, item: &[u8]) {
         let device = &self.nodes[node as usize].device;
         let Some(me) = device.identity.filter(|_| self.nodes[node as usize].is_honest()) else {
             return;
         };
         let Ok(Item::Entry(entry)) = Item::decode(&self.network.id(), item) else { return };
         let (id, author) = (entry.id(), entry.header().author);
-        if author == me.author() && device.disk.is_on_its_way(&Key::entry(author, id)) {
+        if author == me.author() && device.disk.is_pending(&Key::entry(author, id)) {
             let what = format!("node {node} sends its entry {id} before it is durable");
-            self.violated(Invariant::NoFraming, what);
+            self.report_violation(Invariant::NoFraming, what);
         }
     }
 
     /// Records that a wallet reported a payment as signed.
-    pub(in super::super) fn told_paid(&mut self, node: u32, payee: u32, id: Hash) {
+    pub(in super::super) fn record_signed_payment(&mut self, node: u32, payee: u32, id: Hash) {
         self.counters.payments += 1;
         if !self.nodes[node as usize].is_honest() {
             return;
@@ -57,8 +57,8 @@ impl World {
         let parts = view.map(|view| view.parts).filter(|parts| !parts.is_empty());
         self.counters.in_parts += u64::from(parts.is_some());
         for id in parts.unwrap_or_else(|| vec![id]) {
-            self.note(node, id);
-            self.witness.told_signed(&id);
+            self.observe_payment(node, id);
+            self.recorder.record_reported_signed(&id);
             if let Some(known) = self.truth.payments.get_mut(&id) {
                 (known.signed, known.payee) = (true, Some(payee));
             }
@@ -66,29 +66,29 @@ impl World {
     }
 
     /// Checks an engine event from an honest node against the ground truth.
-    pub(in super::super) fn told(&mut self, node: u32, event: &Event) {
+    pub(in super::super) fn check_engine_event(&mut self, node: u32, event: &Event) {
         if !self.nodes[node as usize].is_honest() {
             return;
         }
         match event {
-            Event::PaymentChanged { id, .. } => self.note(node, *id),
-            Event::Proven { author } if self.is_safe(author) => {
+            Event::PaymentChanged { id, .. } => self.observe_payment(node, *id),
+            Event::Proven { author } if self.is_honest_key(author) => {
                 let what = format!("node {node} holds a proof against honest author {author}");
-                self.violated(Invariant::NoFraming, what);
+                self.report_violation(Invariant::NoFraming, what);
             }
             Event::Stopped => {
                 let me = self.nodes[node as usize].device.identity.map(|it| it.author());
                 if let Some(me) = me {
-                    self.witness.stopped(me);
+                    self.recorder.record_stopped(me);
                 }
-                if me.is_some_and(|me| self.is_safe(&me)) {
+                if me.is_some_and(|me| self.is_honest_key(&me)) {
                     let what = format!("honest node {node} has stopped signing");
-                    self.violated(Invariant::NoFraming, what);
+                    self.report_violation(Invariant::NoFraming, what);
                 }
             }
             Event::BankFault { arrived, .. } if !self.may_contradict(arrived) => {
                 let what = format!("node {node} holds two records where its bank may sign one");
-                self.violated(Invariant::NoFraming, what);
+                self.report_violation(Invariant::NoFraming, what);
             }
             _ => {}
         }
@@ -105,16 +105,17 @@ impl World {
     }
 
     /// Records a wallet's view of a payment, and checks it against the bank's journal.
-    fn note(&mut self, node: u32, id: Hash) {
+    fn observe_payment(&mut self, node: u32, id: Hash) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };
         let Some(view) = engine.payment(&id, &device.disk) else {
-            return self.violated(Invariant::Durable, format!("node {node} has lost entry {id}"));
+            return self
+                .report_violation(Invariant::Durable, format!("node {node} has lost entry {id}"));
         };
         let Some(me) = device.identity.map(|it| it.author()) else { return };
         let Some(author) = (if view.outgoing { Some(me) } else { view.party }) else { return };
         let owner = self.truth.owners.get(&author).copied();
-        let payer = owner.filter(|_| self.is_safe(&author));
+        let payer = owner.filter(|_| self.is_honest_key(&author));
         let pays = match view.purpose {
             Purpose::Payment { .. } => true,
             Purpose::Refund { .. } => false,
@@ -127,7 +128,7 @@ impl World {
             signed: false,
             accepted_by: None,
             refused: false,
-            pays,
+            is_payment: pays,
             serial: view.serial,
             accepted_ms: None,
         });
@@ -135,7 +136,7 @@ impl World {
             known.payee = Some(node);
             if view.verdict == Some(PayeeVerdict::Accepted) && pays {
                 let now_ms = self.schedule.now_ms();
-                let is_new = self.witness.told_accepted(me, id, view.sum.minor(), now_ms);
+                let is_new = self.recorder.record_accepted(me, id, view.sum.minor(), now_ms);
                 self.counters.accepted += u64::from(is_new && known.payer.is_some());
             }
             if view.verdict == Some(PayeeVerdict::Accepted) {
@@ -144,12 +145,12 @@ impl World {
             }
             known.refused |= view.verdict.is_some_and(|it| it != PayeeVerdict::Accepted);
         }
-        self.agrees_with_books(node, &view, author);
+        self.check_against_journal(node, &view, author);
     }
 
     /// Checks that a payment shown as settled was durably settled by its bank, and that one shown
     /// as rejected is not settled.
-    fn agrees_with_books(
+    fn check_against_journal(
         &mut self,
         node: u32,
         view: &PaymentView,
@@ -158,8 +159,8 @@ impl World {
         let books = self.hosts.iter().position(|host| host.number == author.bank);
         let Some(books) = books.and_then(|at| self.truth.books.get(at)) else { return };
         let outcome = books.outcomes.get(&view.id).copied();
-        let other_books =
-            self.truth.taken_back.contains(&view.id) || self.truth.two_faced.contains(&author.bank);
+        let other_books = self.truth.rolled_back.contains(&view.id)
+            || self.truth.compromised.contains(&author.bank);
         let agrees = match view.state {
             _ if other_books => true,
             PaymentState::Settled => books.settled.contains(&view.id),
@@ -169,13 +170,13 @@ impl World {
         if !agrees {
             let state = view.state.word();
             let what = format!("node {node} calls {} {state}, its bank {outcome:?}", view.id);
-            self.violated(Invariant::ExactlyOnce, what);
+            self.report_violation(Invariant::ExactlyOnce, what);
         }
     }
 
     /// Checks that a restarted device still has every payment that it reported as signed or
     /// accepted.
-    pub(in super::super) fn still_there(&mut self, node: u32) {
+    pub(in super::super) fn check_payments_survived(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let (Some(engine), Some(me)) = (&device.engine, device.identity) else { return };
         let me = me.author();
@@ -188,21 +189,24 @@ impl World {
         });
         let lost = told.map(|(id, _)| *id).find(|id| engine.payment(id, &device.disk).is_none());
         if let Some(id) = lost {
-            self.violated(Invariant::Durable, format!("node {node} was told of {id} and lost it"));
+            self.report_violation(
+                Invariant::Durable,
+                format!("node {node} was told of {id} and lost it"),
+            );
         }
     }
 
     /// Checks that loading the engine from summaries gives the same state as a full load. Runs on
     /// one restart in four, because a full load verifies every stored item.
-    pub(in super::super) fn compare_openings(&mut self, node: u32) {
-        if self.disks[node as usize].below(4) != 0 {
+    pub(in super::super) fn compare_load_paths(&mut self, node: u32) {
+        if self.disk_rngs[node as usize].below(4) != 0 {
             return;
         }
         let device = &self.nodes[node as usize].device;
-        let Ok(Some(opened)) = device.opened() else { return };
-        match device.loaded() {
+        let Ok(Some(opened)) = device.load_from_summaries() else { return };
+        match device.load_in_full() {
             Err(error) => {
-                self.violated(Invariant::Durable, format!("node {node}: {}", error.0));
+                self.report_violation(Invariant::Durable, format!("node {node}: {}", error.0));
             }
             Ok(loaded) => {
                 let same = opened.status() == loaded.status()
@@ -213,7 +217,7 @@ impl World {
                         opened.status(),
                         loaded.status()
                     );
-                    self.violated(Invariant::Convergence, what);
+                    self.report_violation(Invariant::Convergence, what);
                 }
             }
         }
@@ -225,8 +229,8 @@ impl World {
     }
 
     /// Returns the number of the node's pending commands whose response matters.
-    pub(in super::super) fn owed(&self, node: u32) -> usize {
-        let wishes = self.nodes[node as usize].wishes.values();
-        wishes.filter(|wish| !matches!(wish, Wish::Else)).count()
+    pub(in super::super) fn awaited_responses(&self, node: u32) -> usize {
+        let wishes = self.nodes[node as usize].pending_commands.values();
+        wishes.filter(|wish| !matches!(wish, PendingCommand::Other)).count()
     }
 }

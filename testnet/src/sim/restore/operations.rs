@@ -3,7 +3,7 @@
 //! journal lacks operations from the file halts on start, like the real one
 //! (`settlement-gateway/src/recovery/stale_journal.rs`).
 
-use super::super::bank::Host;
+use super::super::bank::BankHost;
 use super::super::canary::Bug;
 use super::super::event::Event;
 use super::super::people::LIMIT;
@@ -26,7 +26,7 @@ const HOLD_S: u64 = 300;
 
 /// An in-memory operations file.
 #[derive(Clone, Default)]
-pub(in super::super) struct File {
+pub(in super::super) struct OperationsFile {
     /// The operations in order, and the customer that owns each device.
     accounts: Accounts,
     /// The escrow hold events, in order.
@@ -35,13 +35,13 @@ pub(in super::super) struct File {
     pub(super) references: BTreeSet<[u8; 16]>,
 }
 
-impl File {
+impl OperationsFile {
     pub(in super::super) fn contents(&self) -> (&Accounts, &[Record]) {
         (&self.accounts, &self.records)
     }
 
     /// Appends the enrolments, operations and hold records from `events` that the file lacks.
-    fn follow(&mut self, events: &[Happened]) {
+    fn append_events(&mut self, events: &[Happened]) {
         for event in events {
             if let Change::Enrolled { author, customer, .. } = &event.change {
                 self.accounts.customers.insert(*customer);
@@ -55,7 +55,7 @@ impl File {
     }
 }
 
-impl Host {
+impl BankHost {
     /// Whether the journal lacks anything that is in the operations file.
     pub(super) fn is_behind(&self) -> bool {
         let (Some(file), Some(bank)) = (&self.file, &self.bank) else { return false };
@@ -70,10 +70,10 @@ impl Host {
 impl World {
     /// Starts cash deposits at a bank, if the scenario has any. Half of such banks keep an
     /// operations file.
-    pub(in super::super) fn open_counter(&mut self, bank: u32) {
+    pub(in super::super) fn start_cash_deposits(&mut self, bank: u32) {
         if self.scenario.ways.cash > 0 {
             let host = &mut self.hosts[bank as usize];
-            host.file = host.operator.percent(50).then(File::default);
+            host.file = host.operator_rng.percent(50).then(OperationsFile::default);
             self.compare_with_file(bank);
             self.schedule.after(0, Event::PaysIn { bank });
         }
@@ -81,7 +81,7 @@ impl World {
 
     /// Makes a random cash deposit, ends open holds, may open a new one, and schedules the next
     /// deposit.
-    pub(in super::super) fn pays_in(&mut self, bank: u32) {
+    pub(in super::super) fn deposit_cash(&mut self, bank: u32) {
         if !self.is_stormy() {
             return;
         }
@@ -89,7 +89,7 @@ impl World {
         let customers = self.phones().filter(|node| node % banks == bank);
         let customers: Vec<_> =
             customers.filter_map(|node| self.nodes[node as usize].customer).collect();
-        let dice = &mut self.hosts[bank as usize].cash;
+        let dice = &mut self.hosts[bank as usize].cash_rng;
         let pause_ms = 3_600_000 / u64::from(self.scenario.ways.cash.max(1));
         let wait_ms = dice.between(pause_ms / 4, pause_ms * 7 / 4);
         self.schedule.after(wait_ms, Event::PaysIn { bank });
@@ -100,7 +100,7 @@ impl World {
         {
             let kind = OperationKind::Fund(customer);
             let operation = Operation { kind, currency, amount, reference };
-            self.counters.paid_in += u64::from(self.ask_bank(bank, Input::Operate(operation)));
+            self.counters.paid_in += u64::from(self.send_to_bank(bank, Input::Operate(operation)));
             self.end_holds(bank);
             let code = u16::from(reference[0] % 4);
             let payee = customers.into_iter().find(|it| *it != customer);
@@ -118,8 +118,8 @@ impl World {
                     deadline: (code == EXPIRES).then_some(now + HOLD_S),
                     ..terms
                 });
-                self.ask_bank(bank, Input::RaiseFormat { version: 2 });
-                self.ask_bank(
+                self.send_to_bank(bank, Input::RaiseFormat { version: 2 });
+                self.send_to_bank(
                     bank,
                     Input::Hold(HoldInput::Open { terms, actor: Actor::Account(customer) }),
                 );
@@ -139,14 +139,14 @@ impl World {
             _ => None,
         });
         for input in inputs.collect::<Vec<_>>() {
-            self.ask_bank(bank, Input::Hold(input));
+            self.send_to_bank(bank, Input::Hold(input));
         }
     }
 
     /// Appends newly durable events to the bank's operations file, if it has one.
     pub(in super::super) fn write_operations(&mut self, bank: u32, events: &[Happened]) {
         if let Some(file) = &mut self.hosts[bank as usize].file {
-            file.follow(events);
+            file.append_events(events);
         }
     }
 
@@ -155,11 +155,11 @@ impl World {
     pub(in super::super) fn compare_with_file(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         if !host.is_behind() {
-            return host.file.iter_mut().for_each(|file| file.follow(&host.journal.events));
+            return host.file.iter_mut().for_each(|file| file.append_events(&host.journal.events));
         }
         let since = host.bank.as_ref().map_or(0, |bank| bank.decided_at());
         if !host.is_stopped() && self.canary != Some(Bug::IgnoresOperationsFile) {
-            self.ask_bank(bank, Input::Restored { since });
+            self.send_to_bank(bank, Input::Restored { since });
         }
     }
 }

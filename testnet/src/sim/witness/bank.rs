@@ -1,11 +1,11 @@
 //! Records a bank's durable activity for the auditor: received items, postings, signed records and
 //! responses.
 
-use super::super::bank::Told;
+use super::super::bank::Committed;
 use super::super::canary::Bug;
 use super::super::identity::{START, bank};
 use super::super::world::World;
-use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Witness, author};
+use super::{ITEM_ENTRY, ITEM_PROOF, ITEM_RECEIPT, Recorder, author};
 use hundi_auditor::facts::{
     Account, Answer, Arrival, BankFacts, Draw, Holder, Posting, Stop, Transaction,
 };
@@ -31,14 +31,14 @@ const STRANGERS: u64 = 1 << 32;
 
 /// The audit trace of one bank, while it is being recorded.
 #[derive(Default)]
-pub(super) struct BankWitness {
+pub(super) struct BankRecorder {
     facts: BankFacts,
     /// Double-spend proofs submitted by the bank's gateways, by the IDs of their entry headers.
     proofs: BTreeMap<Hash, Vec<u8>>,
     /// Receipts submitted by the bank's gateways, by signer.
     receipts: BTreeMap<AuthorId, BTreeSet<Vec<u8>>>,
     /// The last response about each entry, so that identical repeats are recorded once.
-    said: BTreeMap<[u8; 32], (Option<u8>, u64, bool)>,
+    last_answers: BTreeMap<[u8; 32], (Option<u8>, u64, bool)>,
     /// Account numbers assigned to payees who are not customers of this bank.
     strangers: BTreeMap<AuthorId, u64>,
 }
@@ -78,21 +78,21 @@ fn answer(entry: &Hash, outcome: Option<Outcome>, amount: u64, now: u64) -> Answ
     }
 }
 
-impl Witness {
+impl Recorder {
     /// Starts the audit trace of a new bank.
-    pub(in super::super) fn bank(&mut self, seed: u64, number: BankNumber) {
+    pub(in super::super) fn add_bank(&mut self, seed: u64, number: BankNumber) {
         let facts = BankFacts {
             number: number.0,
             honest: true,
             sealing_secrets: vec![bank(seed, number).seeds[3]],
             ..BankFacts::default()
         };
-        self.banks.push(BankWitness { facts, ..BankWitness::default() });
+        self.banks.push(BankRecorder { facts, ..BankRecorder::default() });
     }
 
     /// Keeps the proofs and receipts that a gateway submits to its bank, for lookup when events
     /// refer to them.
-    pub(in super::super) fn submitted(
+    pub(in super::super) fn record_submitted(
         &mut self,
         bank: u32,
         network: &NetworkId,
@@ -115,15 +115,15 @@ impl Witness {
     }
 
     /// Records a bank's newly durable events, signed records and responses.
-    pub(in super::super) fn told(
+    pub(in super::super) fn record_committed(
         &mut self,
         bank: u32,
         network: &NetworkId,
-        told: &Told,
+        told: &Committed,
         bug: Option<Bug>,
     ) {
         for event in &told.events {
-            self.happened(bank, network, event);
+            self.record_event(bank, network, event);
         }
         for record in &told.records {
             if record.first().is_some_and(|tag| *tag <= ITEM_BANK_LAST) {
@@ -133,21 +133,21 @@ impl Witness {
         }
         for answer in &told.answers {
             let (at, mut answer) = (&mut self.banks[bank as usize], answer.clone());
-            let again = at.said.contains_key(&answer.entry);
+            let again = at.last_answers.contains_key(&answer.entry);
             if let Some(bug) = bug {
-                bug.bend_answer(&mut answer, again);
+                bug.corrupt_answer(&mut answer, again);
             }
             let said = (answer.outcome, answer.amount, answer.last);
-            if at.said.insert(answer.entry, said) != Some(said) {
+            if at.last_answers.insert(answer.entry, said) != Some(said) {
                 at.facts.answers.push(answer);
             }
         }
     }
 
-    fn happened(&mut self, bank: u32, network: &NetworkId, event: &Event) {
-        let (step, clock_s) = (self.next(), seconds(event.at));
+    fn record_event(&mut self, bank: u32, network: &NetworkId, event: &Event) {
+        let (step, clock_s) = (self.next_step(), seconds(event.at));
         let at = &mut self.banks[bank as usize];
-        for item in at.arrived(network, event) {
+        for item in at.received_items(network, event) {
             let (item, at_ms) =
                 (self.facts.items.note(&item), 1_000 * event.at.saturating_sub(u64::from(START)));
             // A bank's database is hosted on its first gateway.
@@ -179,9 +179,9 @@ impl Witness {
     }
 }
 
-impl BankWitness {
+impl BankRecorder {
     /// Returns the items that an event stores or depends on, in wire format.
-    fn arrived(&self, network: &NetworkId, event: &Event) -> Vec<Vec<u8>> {
+    fn received_items(&self, network: &NetworkId, event: &Event) -> Vec<Vec<u8>> {
         match &event.change {
             Change::EntryReceived { header, body, .. } | Change::Paid { header, body, .. } => {
                 let head = header.header.head();
@@ -207,7 +207,7 @@ impl BankWitness {
     }
 
     fn transaction(&mut self, posted: &Posted, step: u64, clock_s: u32) -> Transaction {
-        let currency = letters(posted.currency());
+        let currency = currency_code(posted.currency());
         let postings = posted.postings().iter().map(|posting| Posting {
             account: self.account(&posting.account),
             currency,
@@ -243,10 +243,10 @@ impl BankWitness {
     }
 
     /// Records the bank's trial balance.
-    fn states(&mut self, bank: &Bank) {
+    fn record_balances(&mut self, bank: &Bank) {
         let rows = bank.books().trial_balance().map(|row| Posting {
             account: self.account(&row.account),
-            currency: letters(row.currency),
+            currency: currency_code(row.currency),
             amount: i64::try_from(row.balance).unwrap_or(i64::MAX),
         });
         self.facts.balances = rows.collect();
@@ -255,13 +255,13 @@ impl BankWitness {
 
 impl World {
     /// Completes every bank's pending writes, and records its final balances.
-    pub(super) fn witness_books(&mut self) {
+    pub(super) fn record_final_balances(&mut self) {
         for bank in 0..self.hosts.len() as u32 {
             let host = &mut self.hosts[bank as usize];
             let told = host.sync();
-            self.books_events(bank, &told);
+            self.check_committed(bank, &told);
             let host = &mut self.hosts[bank as usize];
-            let at = &mut self.witness.banks[bank as usize];
+            let at = &mut self.recorder.banks[bank as usize];
             at.facts.clock_s = seconds(u64::from(START) + self.schedule.now_ms() / 1_000);
             // A bank that ran from two copies of its journal may have signed conflicting records.
             at.facts.honest = !self.truth.contradicting.contains(&host.number);
@@ -269,13 +269,13 @@ impl World {
                 && let Err(error) = host.start()
             {
                 let what = format!("bank {bank}: {error:#}");
-                return self.violated(super::Invariant::Durable, what);
+                return self.report_violation(super::Invariant::Durable, what);
             }
             if let Some(bank) = &host.bank {
-                at.states(bank);
+                at.record_balances(bank);
             }
         }
-        self.witness.facts.banks = self.witness.banks.drain(..).map(|bank| bank.facts).collect();
+        self.recorder.facts.banks = self.recorder.banks.drain(..).map(|bank| bank.facts).collect();
     }
 }
 
@@ -303,7 +303,7 @@ fn number_of(customer: &CustomerId) -> u64 {
     u64::from(u32::from_le_bytes([a, b, c, d]))
 }
 
-fn letters(currency: Currency) -> [u8; 3] {
+fn currency_code(currency: Currency) -> [u8; 3] {
     let mut letters = [0; 3];
     letters.copy_from_slice(&codec::encode(&currency));
     letters

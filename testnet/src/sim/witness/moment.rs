@@ -1,7 +1,7 @@
 //! Takes a snapshot of the honest nodes' stores for the auditor.
 
 use super::super::world::{Node, World};
-use super::Witness;
+use super::Recorder;
 use hundi_auditor::facts::{Counters, Moment, NodeFacts};
 use hundi_auditor::sync::Range;
 use hundi_ledger::limits::{CACHE_RECEIPTS_PER_SIGNER_MAX, CACHED_ENTRIES_MAX};
@@ -14,20 +14,20 @@ const WHOLE_NODES_MAX: usize = 64;
 impl World {
     /// Records a snapshot of all honest nodes. If `quiet` is set, the auditor requires them to have
     /// converged.
-    pub(in super::super) fn witness_moment(&mut self, quiet: bool) {
+    pub(in super::super) fn record_snapshot(&mut self, quiet: bool) {
         let honest = || (0..).zip(&self.nodes).filter(|(_, node)| node.is_honest());
         let stride = honest().count().div_ceil(WHOLE_NODES_MAX);
         let nodes = honest().enumerate().filter_map(|(at, (number, node))| {
-            self.witness.node(number, node, at.is_multiple_of(stride))
+            self.recorder.snapshot_node(number, node, at.is_multiple_of(stride))
         });
         let mut nodes: Vec<NodeFacts> = nodes.collect();
         nodes.iter_mut().for_each(|facts| facts.component = self.component(facts.node));
-        self.witness.facts.moments.push(Moment { quiet, nodes });
+        self.recorder.facts.moments.push(Moment { quiet, nodes });
     }
 }
 
-impl Witness {
-    fn node(&mut self, number: u32, node: &Node, whole: bool) -> Option<NodeFacts> {
+impl Recorder {
+    fn snapshot_node(&mut self, number: u32, node: &Node, whole: bool) -> Option<NodeFacts> {
         let (engine, disk) = (node.device.engine.as_ref()?, &node.device.disk);
         let (replica, shelf) = (engine.replica(), engine.view(disk));
         let (mut core, mut cache) = (Vec::new(), Vec::new());

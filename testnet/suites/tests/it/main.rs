@@ -26,7 +26,7 @@ const UNTYPED_PY: &str = "def half(total):\n    return total / 2\n";
 
 #[test]
 #[ignore = "lint: needs script-linters"]
-fn each_linter_refuses_a_new_file() {
+fn each_linter_reports_errors_in_new_files() {
     let (passed, printed) = lint(&[
         ("new.sh", "#!/bin/sh\nrm $1\n"),
         ("tests/new.js", "missing();\n"),
@@ -43,7 +43,7 @@ fn each_linter_refuses_a_new_file() {
 
 #[test]
 #[ignore = "lint: needs script-linters"]
-fn exempt_files_are_left_alone_and_tests_need_no_types() {
+fn exempt_files_and_untyped_tests_pass() {
     let (passed, printed) = lint(&[
         ("testnet/api.sh", "rm $1\n"),
         ("docs/deploy/to-broker.py", "import os\n"),

@@ -1,8 +1,8 @@
 //! Browser tests of routine back-office work: a teller's cash drawer, the auditor's exports,
 //! customers with the same name, and feature switches.
 
-use super::{Desk, SCREEN, clerk, do_it, end_of_last_month, follow};
-use crate::phones::keep;
+use super::{BackOffice, SCREEN, click_link, end_of_last_month, log_in_staff, submit_form};
+use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ fn open(window: &Window<'_>, place: &str) {
 }
 
 /// Waits until the main column of the table matches `expected`, row by row.
-fn shows(window: &Window<'_>, expected: &[&str]) {
+fn wait_for_rows(window: &Window<'_>, expected: &[&str]) {
     let script = "return [...document.querySelectorAll('main tbody tr:not([hidden]) td.main')].map((it) => it.innerText)";
     let is_so = || {
         let rows: Vec<String> = serde_json::from_value(window.run(script)?)?;
@@ -24,7 +24,7 @@ fn shows(window: &Window<'_>, expected: &[&str]) {
 
 /// Presses a download button, and returns the name and contents of the file that the browser would
 /// save.
-fn saved(window: &Window<'_>, button: &str) -> (String, String) {
+fn download_file(window: &Window<'_>, button: &str) -> (String, String) {
     let catch = "window.saved = null; const make = URL.createObjectURL;
         URL.createObjectURL = (file) => make(window.file = file);
         HTMLAnchorElement.prototype.click = function () { this.download ? window.saved = this.download : HTMLElement.prototype.click.call(this); }";
@@ -39,66 +39,66 @@ fn saved(window: &Window<'_>, button: &str) -> (String, String) {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
-    let (desk, driver) = (Desk::open(), Driver::start().unwrap());
+fn teller_reconciles_till_and_auditor_exports_journal() {
+    let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let end = desk.end_of_last_month.clone();
-    let (_, account) = desk.person("Asha Verma", 11, 3_600);
+    let (_, account) = desk.enrol_customer("Asha Verma", 11, 3_600);
     let tara = desk.log_in(&driver, "tara", "teller", false);
     open(&tara, &format!("do/accounts-fund?account={account}"));
     tara.sees("You have no open till.").unwrap();
-    follow(&tara, "Open a till");
-    do_it(&tara, &[("float_minor", "2000")], "Morning", "Open till");
+    click_link(&tara, "Open a till");
+    submit_form(&tara, &[("float_minor", "2000")], "Morning", "Open till");
     for (kind, sum, slip, button) in [
         ("accounts-fund", "5000", "118", "Deposit ₹5,000.00"),
         ("withdraw", "200", "119", "Withdraw ₹200.00"),
     ] {
         open(&tara, &format!("do/{kind}?account={account}"));
-        do_it(&tara, &[("amount_minor", sum), ("slip", slip)], "Cash", button);
+        submit_form(&tara, &[("amount_minor", sum), ("slip", slip)], "Cash", button);
         tara.sees("Print receipt").unwrap();
     }
     tara.sees("Cash paid out · नकद निकासी").unwrap();
-    keep(&tara, "desk-receipt");
+    save_screenshot(&tara, "desk-receipt");
 
     // Counting the cash reveals that the deposit was typed with an extra zero.
-    follow(&tara, "Tills");
-    follow(&tara, "View or count");
+    click_link(&tara, "Tills");
+    click_link(&tara, "View or count");
     tara.write("#field-counted_minor", "2290").unwrap();
     assert_eq!(tara.run("return document.body.innerText.includes('6,800')").unwrap(), false);
     tara.press("Record count").unwrap();
     tara.sees("₹4,510.00 short.").unwrap();
-    keep(&tara, "desk-count");
+    save_screenshot(&tara, "desk-count");
     let wrong: Value = desk.client().get("/v1/deeds?slip=118").unwrap();
     tara.run(&format!(
         "document.querySelector('a[href$=\"{}\"]').click()",
         wrong["deeds"][0]["id"].as_str().unwrap()
     ))
     .unwrap();
-    follow(&tara, "Correct amount");
-    do_it(&tara, &[("corrected_minor", "500")], "Typed wrongly", "Correct to ₹500.00");
+    click_link(&tara, "Correct amount");
+    submit_form(&tara, &[("corrected_minor", "500")], "Typed wrongly", "Correct to ₹500.00");
     tara.sees("Corrected from ₹5,000.00 to ₹500.00").unwrap();
-    follow(&tara, "Tills");
-    follow(&tara, "View or count");
+    click_link(&tara, "Tills");
+    click_link(&tara, "View or count");
     tara.sees("₹10.00 short.").unwrap();
     tara.write("#field-looked", " ").unwrap();
     tara.write("#field-why", "Gave wrong change").unwrap();
     tara.press("Close till").unwrap();
     tara.sees("Counted by TARA").unwrap();
-    keep(&tara, "desk-till");
+    save_screenshot(&tara, "desk-till");
     open(&tara, &format!("customers/{account}/statement"));
     tara.sees("Corrected by the bank Slip 118").unwrap();
 
     desk.client().post::<Value>(&format!("/v1/days/{end}/close"), &json!({})).unwrap();
     let audra = desk.log_in(&driver, "audra", "auditor", true);
     open(&audra, &format!("journal?from={end}&to=2999-12-31&by=tara"));
-    shows(&audra, &["Till difference", "Correction", "Cash out", "Cash in"]);
-    keep(&audra, "desk-journal");
+    wait_for_rows(&audra, &["Till difference", "Correction", "Cash out", "Cash in"]);
+    save_screenshot(&audra, "desk-journal");
     audra.run("[...document.querySelectorAll('th button')].find((it) => it.innerText === 'Amount').click()").unwrap();
-    shows(&audra, &["Correction", "Till difference", "Cash out", "Cash in"]);
-    let (_, rows) = saved(&audra, "Export rows");
+    wait_for_rows(&audra, &["Correction", "Till difference", "Cash out", "Cash in"]);
+    let (_, rows) = download_file(&audra, "Export rows");
     assert!(rows.lines().nth(1).unwrap().ends_with(r#""-4500.00","TARA","Slip 118""#), "{rows}");
-    assert_eq!(saved(&audra, "Posting file").1.lines().count(), 9);
+    assert_eq!(download_file(&audra, "Posting file").1.lines().count(), 9);
     open(&audra, "books/audit");
-    let (name, file) = saved(&audra, "Download audit workbook");
+    let (name, file) = download_file(&audra, "Download audit workbook");
     // The month may have changed since the test began.
     let names =
         [end, end_of_last_month(super::now())].map(|day| format!("audit-{}.xlsx", &day[..7]));
@@ -110,7 +110,7 @@ fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
+fn namesakes_merge_and_feature_switch_blocks_payments() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
     let wallet = bank.welcome(&driver, "Lakshmi Devi", false).unwrap();
@@ -130,21 +130,21 @@ fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
             account
         },
     );
-    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
+    let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
     meera.write("input[type=search]", "lakshmi").unwrap();
     meera.sees("born 12 Mar 1975 · Sitapur").unwrap();
-    keep(&meera, "desk-four");
+    save_screenshot(&meera, "desk-four");
     meera.write("input[type=search]", " rampur").unwrap();
     meera.sees("2 found").unwrap();
     meera.press("born 1980").unwrap();
-    follow(&meera, "Details");
+    click_link(&meera, "Details");
     meera.press("Edit details").unwrap();
     meera.write("#field-email", "devi@example.org").unwrap();
     meera.write("#field-why", "At the counter").unwrap();
     meera.press("Save details").unwrap();
     meera.sees("Account ID (CLI and API)").unwrap();
-    keep(&meera, "desk-details");
-    follow(&meera, "Merge with another customer");
+    save_screenshot(&meera, "desk-details");
+    click_link(&meera, "Merge with another customer");
     meera.write("#field-other", "lakshmi 1999").unwrap();
     meera.press("born 1999").unwrap();
     meera.write("#field-why", "One person").unwrap();
@@ -180,8 +180,13 @@ fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
     };
 
     open(&meera, "switches");
-    follow(&meera, "Disable");
-    do_it(&meera, &[("notice", "We repair our computers until six.")], "Maintenance", "Disable");
+    click_link(&meera, "Disable");
+    submit_form(
+        &meera,
+        &[("notice", "We repair our computers until six.")],
+        "Maintenance",
+        "Disable",
+    );
     for window in [&lakshmi, &wallet] {
         reload(window);
         window
@@ -190,15 +195,15 @@ fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
             )
             .unwrap();
     }
-    keep(&lakshmi, "counter-off");
-    keep(&wallet, "wallet-off");
+    save_screenshot(&lakshmi, "counter-off");
+    save_screenshot(&wallet, "wallet-off");
     assert_eq!(pay("a"), 403);
     open(&meera, &format!("customers/{c}/refusals"));
     meera.sees("“The bank has switched off online payments for now: We repair").unwrap();
-    keep(&meera, "desk-refusals");
+    save_screenshot(&meera, "desk-refusals");
     open(&meera, "switches");
-    follow(&meera, "Enable");
-    do_it(&meera, &[], "It is over", "Enable");
+    click_link(&meera, "Enable");
+    submit_form(&meera, &[], "It is over", "Enable");
     assert_eq!(pay("b"), 200);
 
     // The customer pauses and resumes her account. Then a script error on her page is reported to
@@ -217,5 +222,5 @@ fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
     open(&meera, "figures");
     meera.sees("parts.js:").unwrap();
     meera.sees("Account is paused").unwrap();
-    keep(&meera, "desk-figures");
+    save_screenshot(&meera, "desk-figures");
 }

@@ -1,8 +1,8 @@
 //! Browser test of external payments in a sandbox: a customer exchanges currency, and two admins
 //! resolve a payout whose outcome is unknown.
 
-use super::{SCREEN, follow};
-use crate::phones::keep;
+use super::{SCREEN, click_link};
+use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::PHONE;
 use hundi_testnet::town::paths::{self, Binaries};
@@ -93,18 +93,18 @@ fn exchange_until(window: &Window<'_>, text: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn an_exchange_survives_a_lost_response_and_two_admins_resolve_an_unknown_outcome() {
+fn exchange_retries_safely_and_admins_resolve_unknown_payout() {
     let (bank, driver) = (Sandbox::start(), Driver::start().unwrap());
     let amina = driver.open(PHONE, false).unwrap();
     amina.go(&format!("{}/counter", bank.ready["url"].as_str().unwrap())).unwrap();
     amina.write("#phone", "amina@demo.com").unwrap();
     amina.write("#password", "password123").unwrap();
     amina.press("Log in").unwrap();
-    follow(&amina, "Exchange currency");
+    click_link(&amina, "Exchange currency");
     amina.write("#sum", "2500").unwrap();
     amina.press("See the rate").unwrap();
     amina.sees("2.5%, included").unwrap();
-    keep(&amina, "portal-quote");
+    save_screenshot(&amina, "portal-quote");
 
     // The simulated provider leaves a payout of 15.00 pending. Advancing the clock by two hours
     // also expires the quote on the screen.
@@ -122,12 +122,12 @@ fn an_exchange_survives_a_lost_response_and_two_admins_resolve_an_unknown_outcom
     amina.press("Try again").unwrap();
     amina.sees("Exchanged").unwrap();
     assert_eq!(amina.run("return keys.length === 2 && keys[0] === keys[1]").unwrap(), true);
-    follow(&amina, "Done");
+    click_link(&amina, "Done");
     amina.sees("47,474.25").unwrap();
 
     let (meera, ravi) = (bank.admin(&driver, "meera"), bank.admin(&driver, "ravi"));
-    follow(&meera, "external payment has an unknown outcome");
-    follow(&meera, "ADA OKAFOR");
+    click_link(&meera, "external payment has an unknown outcome");
+    click_link(&meera, "ADA OKAFOR");
     meera.press("Ask the provider again").unwrap();
     meera.sees("Asked at").unwrap();
     meera.sees("no conversion").unwrap();
@@ -136,18 +136,18 @@ fn an_exchange_survives_a_lost_response_and_two_admins_resolve_an_unknown_outcom
     amina.sees("Do not pay again").unwrap();
     assert_eq!(amina.run("return document.querySelectorAll('main button').length").unwrap(), 0);
 
-    follow(&meera, "Resolve payment");
+    click_link(&meera, "Resolve payment");
     meera.sees("pays twice").unwrap();
     meera.run("document.querySelectorAll('input[type=radio]')[1].click()").unwrap();
     meera.write("#field-why", "Ticket 4411").unwrap();
     meera.press("Resolve payment").unwrap();
     meera.sees("You can wait here").unwrap();
-    follow(&ravi, "change request needs approval");
-    follow(&ravi, "ADA OKAFOR: Failed");
+    click_link(&ravi, "change request needs approval");
+    click_link(&ravi, "ADA OKAFOR: Failed");
     for shown in ["Your decision", "15.00", "ADA OKAFOR · Access Bank 0690000031", "pays twice"] {
         ravi.sees(shown).unwrap();
     }
-    keep(&ravi, "desk-resolve");
+    save_screenshot(&ravi, "desk-resolve");
     ravi.press("Approve").unwrap();
     ravi.sees("completed").unwrap();
     amina.reload().unwrap();

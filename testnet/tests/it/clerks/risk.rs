@@ -1,15 +1,15 @@
 //! Browser test of risk controls: an offline limit set by the risk score, and a payment held for
 //! review.
 
-use super::{SCREEN, clerk, follow};
-use crate::phones::keep;
+use super::{SCREEN, click_link, log_in_staff};
+use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
+fn scored_limit_is_explained_and_held_payment_released() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
     let shop =
@@ -22,9 +22,9 @@ fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
     asha.press("₹500 until").unwrap();
     let first = "Your limit is ₹500: new with us, no payments in 30 days, no disputes. In 7 days it becomes ₹1,500.";
     asha.sees(first).unwrap();
-    keep(&asha, "why-limit");
+    save_screenshot(&asha, "why-limit");
 
-    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
+    let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
     let act = |button: &str| {
         meera.write("#field-why", "As agreed").unwrap();
         meera.press(button).unwrap();
@@ -32,28 +32,28 @@ fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
     };
     meera.write("input[type=search]", "ash").unwrap();
     meera.press("Asha").unwrap();
-    follow(&meera, "Risk");
+    click_link(&meera, "Risk");
     meera.sees(first).unwrap();
-    follow(&meera, "Log dispute");
+    click_link(&meera, "Log dispute");
     meera.write("#field-note", "The rice was not paid").unwrap();
     act("Log dispute");
-    follow(&meera, "Asha");
-    follow(&meera, "Risk");
+    click_link(&meera, "Asha");
+    click_link(&meera, "Risk");
     let then = "Your limit is ₹100: new with us, no payments in 30 days, 1 dispute. If the bank finds nothing wrong, it becomes ₹500.";
     meera.sees(then).unwrap();
-    keep(&meera, "desk-risk");
+    save_screenshot(&meera, "desk-risk");
     asha.press("Back").unwrap();
     asha.press("until").unwrap();
     asha.sees(&then.replace("Your limit", "Your next limit")).unwrap();
 
-    follow(&meera, "Rules");
+    click_link(&meera, "Rules");
     meera.sees("More than 20 km from the shop").unwrap();
-    keep(&meera, "desk-rules");
-    follow(&meera, "Test or edit");
+    save_screenshot(&meera, "desk-rules");
+    click_link(&meera, "Test or edit");
     meera.press("Test on the last 30 days").unwrap();
     meera.sees("Matched and disputed").unwrap();
     meera.run("document.querySelector('input[type=radio]').click()").unwrap();
-    keep(&meera, "desk-rule");
+    save_screenshot(&meera, "desk-rule");
     act("Save rule");
     post("/v1/risk/rule", json!({ "rule": "distance", "action": "hold" }));
     post(&format!("/v1/accounts/{shop}/place"), json!({ "place": "13.0, 77.5" }));
@@ -74,15 +74,15 @@ fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
     asha.sees("compares where you are").unwrap();
     asha.press("Pay ₹70").unwrap();
     asha.sees("Your bank needs to check this payment first").unwrap();
-    keep(&asha, "needs-review");
+    save_screenshot(&asha, "needs-review");
     asha.press("Let it wait").unwrap();
     asha.sees("Your bank is looking at it").unwrap();
-    keep(&asha, "waits-for-review");
+    save_screenshot(&asha, "waits-for-review");
 
-    follow(&meera, "Reviews");
+    click_link(&meera, "Reviews");
     meera.sees("112 km from the shop").unwrap();
-    keep(&meera, "desk-reviews");
-    follow(&meera, "Release");
+    save_screenshot(&meera, "desk-reviews");
+    click_link(&meera, "Release");
     meera.sees("Held payment: ₹70.00").unwrap();
     act("Release payment");
     let paid: Value = bank.client().get(&format!("/v1/accounts/{shop}")).unwrap();

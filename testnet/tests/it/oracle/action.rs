@@ -52,7 +52,7 @@ pub(super) const fn operation(
 
 /// The name of the outcome, or why the response is wrong.
 pub(super) type Verdict = Result<&'static str>;
-type Judge = dyn Fn(&mut Model, &Response) -> Verdict;
+type ResponseCheck = dyn Fn(&mut Model, &Response) -> Verdict;
 
 #[derive(Clone)]
 pub(super) struct Action {
@@ -60,7 +60,7 @@ pub(super) struct Action {
     pub(super) request: Request,
     /// Checks the response and updates the model. In races and retries, the model may have changed
     /// since the action was generated.
-    pub(super) judge: Rc<Judge>,
+    pub(super) check: Rc<ResponseCheck>,
     pub(super) retry: Retry,
 }
 
@@ -75,9 +75,9 @@ pub(super) enum Retry {
 impl Action {
     pub(super) fn new(
         request: Request,
-        judge: impl Fn(&mut Model, &Response) -> Verdict + 'static,
+        check: impl Fn(&mut Model, &Response) -> Verdict + 'static,
     ) -> Self {
-        Self { name: "redeem", request, judge: Rc::new(judge), retry: Retry::Always }
+        Self { name: "redeem", request, check: Rc::new(check), retry: Retry::Always }
     }
 
     pub(super) fn retry(self, retry: Retry) -> Self {
@@ -149,7 +149,11 @@ impl Draw {
 
     /// Like [`Draw::pick`], but sometimes ignores `fits`, to produce requests that the bank must
     /// refuse.
-    pub(super) fn mostly<T>(&mut self, items: &[T], fits: impl Fn(&T) -> bool) -> Option<usize> {
+    pub(super) fn pick_mostly_valid<T>(
+        &mut self,
+        items: &[T],
+        fits: impl Fn(&T) -> bool,
+    ) -> Option<usize> {
         let any = !self.is_racing && self.one_in(4);
         self.pick(items, |it| any || fits(it))
     }

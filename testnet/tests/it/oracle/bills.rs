@@ -17,7 +17,7 @@ pub(super) const FEATURE: Feature = Feature {
         model.bills.iter().filter(|it| it.is_open(model)).map(|it| it.until).collect()
     },
     redeem: |model, draw| {
-        let can_pay = |it: &Share| it.is_paid || model.obstacles(it.from, it.amount).is_empty();
+        let can_pay = |it: &Share| it.is_paid || model.refusal_codes(it.from, it.amount).is_empty();
         let at =
             draw.pick(&model.bills, |it| it.is_open(model) && it.shares.iter().all(can_pay))?;
         Some(next_step(model, at, draw.pick(&model.bills[at].shares, |it| !it.is_paid)?))
@@ -89,8 +89,8 @@ fn open(_: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn pay(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.bills, |it| it.is_open(model))?;
-    Some(next_step(model, at, draw.mostly(&model.bills[at].shares, |it| !it.is_paid)?))
+    let at = draw.pick_mostly_valid(&model.bills, |it| it.is_open(model))?;
+    Some(next_step(model, at, draw.pick_mostly_valid(&model.bills[at].shares, |it| !it.is_paid)?))
 }
 
 /// Returns the next action for a share: its payer first reads the bill, then accepts the payment
@@ -102,7 +102,7 @@ fn next_step(model: &Model, at: usize, place: usize) -> Action {
     Action::new(request, move |model, response| {
         if !model.has_answered(&id) && !model.bills[at].is_open(model) {
             return response
-                .refused(&[model.obstacles(from, amount), vec!["request-over"]].concat());
+                .refused(&[model.refusal_codes(from, amount), vec!["request-over"]].concat());
         }
         if let Some(outcome) = model.debit_once(&id, (from, amount), response)? {
             return Ok(outcome);
@@ -136,7 +136,7 @@ fn read(model: &Model, at: usize, place: usize) -> Action {
 }
 
 fn cancel(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.bills, |it| it.is_open(model))?;
+    let at = draw.pick_mostly_valid(&model.bills, |it| it.is_open(model))?;
     let bill = &model.bills[at];
     let request = match &bill.shares[draw.index(bill.shares.len())] {
         Share { from, request: Some(id), .. } => {

@@ -45,7 +45,7 @@ fn retry(run: &mut Run) -> Result<bool> {
 }
 
 /// Generates up to `count` competing actions of one feature that are safe to send twice.
-fn rivals(run: &mut Run, count: usize) -> Vec<Action> {
+fn competing_actions(run: &mut Run, count: usize) -> Vec<Action> {
     let enabled = |feature: &'static Feature| -> Vec<_> {
         let operations = feature.operations.iter().filter(|it| run.is_enabled(it.name));
         operations.flat_map(|it| vec![it; it.weight]).collect()
@@ -64,7 +64,7 @@ fn rivals(run: &mut Run, count: usize) -> Vec<Action> {
 
 /// Sends three requests at once, spread over the gateways. Two of them may be identical.
 fn race(run: &mut Run) -> Result<bool> {
-    let mut actions = rivals(run, 3);
+    let mut actions = competing_actions(run, 3);
     if actions.len() < 2 {
         return Ok(false);
     }
@@ -83,7 +83,7 @@ fn race(run: &mut Run) -> Result<bool> {
         });
         Vec::from_iter(threads).into_iter().map(|it| it.join().unwrap()).collect()
     });
-    run.judge(&Vec::from_iter(actions.into_iter().zip(responses?))).map(|_| true)
+    run.check_responses(&Vec::from_iter(actions.into_iter().zip(responses?))).map(|_| true)
 }
 
 /// Kills a gateway before, during or after a request. A client without a response sends the request again.
@@ -99,7 +99,7 @@ fn lose_disk(run: &mut Run) -> Result<bool> {
 }
 
 fn kill_then(run: &mut Run, recover: fn(&mut Cluster) -> Result<()>) -> Result<bool> {
-    let Some(action) = rivals(run, 1).pop() else { return Ok(false) };
+    let Some(action) = competing_actions(run, 1).pop() else { return Ok(false) };
     let [victim, next] = [(); 2].map(|()| run.draw.index(run.cluster.size()));
     let delay = Duration::from_micros(run.draw.within(0..=15_000));
     let gateway = run.cluster.gateways.remove(victim);
@@ -116,7 +116,7 @@ fn kill_then(run: &mut Run, recover: fn(&mut Cluster) -> Result<()>) -> Result<b
         Ok(response) => response,
         Err(_) => Response { is_resent: true, ..run.cluster.client.send(next, &action.request)? },
     };
-    run.judge(&[(action, response)]).map(|_| true)
+    run.check_responses(&[(action, response)]).map(|_| true)
 }
 
 fn pass_time(run: &mut Run) -> Result<bool> {
@@ -132,7 +132,7 @@ fn wrong_clock(run: &mut Run) -> Result<bool> {
         run.cluster.start()?;
     }
     run.check()?;
-    run.attempt("take-code", vouchers::take_at_desk)?;
+    run.attempt("take-code", vouchers::redeem_as_staff)?;
     run.cluster.set_skew(0)?;
     run.check().map(|()| true)
 }
@@ -190,11 +190,11 @@ fn crash_and_restore(run: &mut Run) -> Result<bool> {
     let Some(action) = run.generate(name, generate) else { return Ok(false) };
     let response = run.cluster.client.send(run.draw.index(run.cluster.size()), &action.request)?;
     if response.status != 200 {
-        return run.judge(&[(action, response)]).map(|_| false);
+        return run.check_responses(&[(action, response)]).map(|_| false);
     }
     run.cluster.gateways.clear();
     rebuild(run, false)?;
-    run.judge(&[(action, response)])?;
+    run.check_responses(&[(action, response)])?;
     run.check()?;
     probe(run)
 }

@@ -80,7 +80,7 @@ pub(super) fn serve_if_child() {
     let given = settings::from_file(&home.dir().join("gateway.toml")).unwrap();
     let (settings, clock) = (Settings::gather(given).unwrap(), Clock::movable());
     let (options, config) = (settings.options().unwrap(), settings.config(home));
-    obey(&clock);
+    apply_clock_command(&clock);
     hundi_node::runtime::start().unwrap().block_on(async {
         let application = build_with_options(config, clock.clone(), options).await.unwrap();
         let endpoints = Endpoints {
@@ -92,7 +92,7 @@ pub(super) fn serve_if_child() {
         println!("{REPLY}{}", serde_json::to_string(&endpoints).unwrap());
         let (stop, stopped) = tokio::sync::oneshot::channel();
         std::thread::spawn(move || {
-            while obey(&clock) {}
+            while apply_clock_command(&clock) {}
             stop.send(())
         });
         application.run(async { stopped.await.unwrap() }).await.unwrap();
@@ -102,7 +102,7 @@ pub(super) fn serve_if_child() {
 
 /// Reads one [`Gateway::move_clock`] command from stdin and applies it. Returns `false` at end of
 /// input.
-fn obey(clock: &Clock) -> bool {
+fn apply_clock_command(clock: &Clock) -> bool {
     let Some(Ok(line)) = std::io::stdin().lines().next() else { return false };
     let (seconds, skew_s) = serde_json::from_str(&line).unwrap();
     clock.offset().unwrap().advance(seconds);

@@ -53,7 +53,7 @@ impl Model {
 
     /// Returns the error codes with which the bank may refuse a debit. Empty if the debit must
     /// succeed.
-    pub(super) fn obstacles(&self, from: Customer, amount: u64) -> Vec<&'static str> {
+    pub(super) fn refusal_codes(&self, from: Customer, amount: u64) -> Vec<&'static str> {
         let all = [("paused", self.paused[from]), ("funds", amount > self.available(from))];
         all.into_iter().filter_map(|(code, applies)| applies.then_some(code)).collect()
     }
@@ -66,7 +66,7 @@ impl Model {
         (from, amount): (Customer, u64),
         response: &Response,
     ) -> Result<Option<&'static str>> {
-        let obstacles = self.obstacles(from, amount);
+        let obstacles = self.refusal_codes(from, amount);
         if !self.has_answered(key) && !obstacles.is_empty() {
             return response.refused(&obstacles).map(Some);
         }

@@ -21,7 +21,7 @@ pub(super) const FEATURE: Feature = Feature {
     deadlines: |model| model.grants.iter().map(|it| it.until).collect(),
     redeem: |model, draw| {
         let at = draw.pick(&model.grants, |it| it.has_outstanding(model))?;
-        Some(handing_in(
+        Some(submit_action(
             model,
             at,
             draw.pick(&model.grants[at].promises, |it| it.outcome.is_none())?,
@@ -39,11 +39,11 @@ pub(super) struct Grant {
     is_credit: bool,
     reserve: u64,
     until: u64,
-    promises: Vec<Promise>,
+    promises: Vec<SignedPayment>,
 }
 
 #[derive(Clone)]
-struct Promise {
+struct SignedPayment {
     /// `None` for a payee at the other bank.
     to: Option<Customer>,
     amount: u64,
@@ -97,7 +97,7 @@ pub(super) fn decided_items(model: &Model) -> impl Iterator<Item = &Vec<u8>> {
 
 fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
     let from = draw.customer();
-    if reserved(model, from) > 0 || !model.obstacles(from, LIMIT).is_empty() {
+    if reserved(model, from) > 0 || !model.refusal_codes(from, LIMIT).is_empty() {
         return None;
     }
     let is_credit = tokens::PAYERS.contains(&from) && draw.one_in(2);
@@ -125,7 +125,13 @@ fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
                 if is_refused { PayeeVerdict::RefusedDeclined } else { PayeeVerdict::Accepted };
             let receipt = (!is_foreign).then(|| payee.receipt(&made, verdict));
             let items = [made.item].into_iter().chain(receipt).collect();
-            Promise { to: (!is_foreign).then_some(to), amount, is_refused, items, outcome: None }
+            SignedPayment {
+                to: (!is_foreign).then_some(to),
+                amount,
+                is_refused,
+                items,
+                outcome: None,
+            }
         });
         let until = model.now + LIFE + CLAIM_PERIOD;
         model.grants.push(Grant {
@@ -141,13 +147,17 @@ fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn hand_in(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.grants, |it| it.has_outstanding(model))?;
-    Some(handing_in(model, at, draw.mostly(&model.grants[at].promises, |it| it.outcome.is_none())?))
+    let at = draw.pick_mostly_valid(&model.grants, |it| it.has_outstanding(model))?;
+    Some(submit_action(
+        model,
+        at,
+        draw.pick_mostly_valid(&model.grants[at].promises, |it| it.outcome.is_none())?,
+    ))
 }
 
-fn handing_in(model: &Model, at: usize, place: usize) -> Action {
+fn submit_action(model: &Model, at: usize, place: usize) -> Action {
     let Grant { from, until, ref promises, .. } = model.grants[at];
-    let Promise { to, amount, is_refused, ref items, .. } = promises[place];
+    let SignedPayment { to, amount, is_refused, ref items, .. } = promises[place];
     let file = container::encode(items.iter().map(Vec::as_slice)).unwrap();
     Action::new(Request::upload("/v1/entries", file), move |model, response| {
         let first = model.grants[at].promises[place].outcome;

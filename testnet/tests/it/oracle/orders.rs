@@ -35,7 +35,7 @@ pub(super) const FEATURE: Feature = Feature {
     deadlines: |model| model.orders.iter().flat_map(|it| it.deadlines(model.now)).collect(),
     redeem: |model, draw| {
         let at = draw.pick(&model.orders, |it| it.status(model.now) == Authorized)?;
-        Some(capturing(model, at, None))
+        Some(capture_action(model, at, None))
     },
 };
 
@@ -58,7 +58,7 @@ pub(super) fn in_review(model: &Model, payer: Customer) -> impl Iterator<Item = 
 fn choose(model: &Model, draw: &mut Draw, statuses: &[Status]) -> Option<usize> {
     let statuses: &[Status] =
         if draw.is_racing { &[Open, Processing, Authorized] } else { statuses };
-    draw.mostly(&model.orders, |it| statuses.contains(&it.status(model.now)))
+    draw.pick_mostly_valid(&model.orders, |it| statuses.contains(&it.status(model.now)))
 }
 
 fn by_merchant(order: &Order, verb: &str, body: Value) -> Request {
@@ -67,7 +67,7 @@ fn by_merchant(order: &Order, verb: &str, body: Value) -> Request {
 
 /// Asserts a successful response that matches the modelled order. The comparison is skipped in a
 /// race, where the response may show a later change.
-fn shows(model: &Model, at: usize, response: &Response, outcome: &'static str) -> Verdict {
+fn expect_order(model: &Model, at: usize, response: &Response, outcome: &'static str) -> Verdict {
     ensure!(response.status / 100 == 2, "expected {outcome}, got {response}");
     if !model.is_racing {
         model.orders[at].check(model.now, &response.body)?;
@@ -101,7 +101,7 @@ fn create(model: &Model, draw: &mut Draw) -> Option<Action> {
             let (id, expires_at) = (text(&response.body["id"]), model.now + life);
             let order = Order { id, merchant, amount, is_manual, expires_at, ..Order::default() };
             model.orders.push(order);
-            shows(model, model.orders.len() - 1, response, "open")
+            expect_order(model, model.orders.len() - 1, response, "open")
         },
     ))
 }
@@ -114,11 +114,11 @@ fn pay(model: &Model, draw: &mut Draw) -> Option<Action> {
     let (payer, key) = (draw.one_of(&Vec::from_iter((0..CUSTOMERS).filter(may_pay))), draw.key());
     let request = Request::by(payer, format!("/v1/orders/{id}/pay"), json!({})).with_key(&key);
     Some(Action::new(request, move |model, response| {
-        judge_payment(model, (at, payer, &key), response)
+        check_payment(model, (at, payer, &key), response)
     }))
 }
 
-fn judge_payment(
+fn check_payment(
     model: &mut Model,
     (at, payer, key): (usize, Customer, &str),
     response: &Response,
@@ -146,9 +146,9 @@ fn judge_payment(
             "expected payment {}, got {response}",
             live.id
         );
-        return shows(model, at, response, "repeated");
+        return expect_order(model, at, response, "repeated");
     }
-    let (needs_review, mut obstacles) = (amount > REVIEW_ABOVE, model.obstacles(payer, amount));
+    let (needs_review, mut obstacles) = (amount > REVIEW_ABOVE, model.refusal_codes(payer, amount));
     match order.status(model.now) {
         Open if needs_review && payments::has_too_many_reviews(model, payer) => {
             obstacles.push("many-wait")
@@ -172,10 +172,10 @@ fn judge_payment(
         stage: if needs_review { Stage::InReview } else { Stage::Approved },
     });
     if needs_review || is_manual {
-        return shows(model, at, response, if needs_review { "held" } else { "authorized" });
+        return expect_order(model, at, response, if needs_review { "held" } else { "authorized" });
     }
     settle(model, at, amount);
-    shows(model, at, response, "paid")
+    expect_order(model, at, response, "paid")
 }
 
 fn review(model: &Model, draw: &mut Draw) -> Option<Action> {
@@ -228,24 +228,24 @@ fn review(model: &Model, draw: &mut Draw) -> Option<Action> {
 fn capture(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = choose(model, draw, &[Authorized])?;
     let part = (!draw.one_in(3)).then(|| draw.within(100..=model.orders[at].amount - 1));
-    Some(capturing(model, at, part))
+    Some(capture_action(model, at, part))
 }
 
-fn capturing(model: &Model, at: usize, part: Option<u64>) -> Action {
+fn capture_action(model: &Model, at: usize, part: Option<u64>) -> Action {
     let request = by_merchant(&model.orders[at], "capture", amount_body(part));
     Action::new(request, move |model, response| {
         let order = &model.orders[at];
         let amount = part.unwrap_or(order.amount);
         match order.status(model.now) {
             Paid if order.is_manual && order.captured == amount => {
-                shows(model, at, response, "repeated")
+                expect_order(model, at, response, "repeated")
             }
             Authorized if model.paused[order.payments.last().unwrap().payer] => {
                 response.refused(&["paused"])
             }
             Authorized => {
                 settle(model, at, amount);
-                shows(model, at, response, part.map_or("whole", |_| "part"))
+                expect_order(model, at, response, part.map_or("whole", |_| "part"))
             }
             status => response.refused(&[status.code()]),
         }
@@ -257,16 +257,16 @@ fn cancel(model: &Model, draw: &mut Draw) -> Option<Action> {
     let request = by_merchant(&model.orders[at], "cancel", json!({}));
     Some(Action::new(request, move |model, response| match model.orders[at].status(model.now) {
         status @ (Paid | Expired) => response.refused(&[status.code()]),
-        Cancelled => shows(model, at, response, "repeated"),
+        Cancelled => expect_order(model, at, response, "repeated"),
         Open | Processing | Authorized => {
             model.orders[at].is_cancelled = true;
-            shows(model, at, response, "done")
+            expect_order(model, at, response, "done")
         }
     }))
 }
 
 fn refund(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.orders, |it| it.refunded < it.captured)?;
+    let at = draw.pick_mostly_valid(&model.orders, |it| it.refunded < it.captured)?;
     let Order { merchant, amount, .. } = model.orders[at];
     // The refund amount may exceed what a partial capture paid.
     let (part, key) = ((!draw.one_in(4)).then(|| draw.within(amount / 8..=amount / 2)), draw.key());
@@ -280,7 +280,7 @@ fn refund(model: &Model, draw: &mut Draw) -> Option<Action> {
         let amount = part.unwrap_or(left);
         if !model.has_answered(&key) && !(1..=left).contains(&amount) {
             return response
-                .refused(&[model.obstacles(merchant, amount), vec!["returned"]].concat());
+                .refused(&[model.refusal_codes(merchant, amount), vec!["returned"]].concat());
         }
         ensure!(
             response.status != 200 || response.body["order"] == order.id,

@@ -155,7 +155,7 @@ fn release(model: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn decide(model: &Model, draw: &mut Draw, to: State) -> Option<Action> {
-    let at = draw.mostly(&model.payments, |it| it.state(model) == State::Held)?;
+    let at = draw.pick_mostly_valid(&model.payments, |it| it.state(model) == State::Held)?;
     (model.payments[at].state != State::Paid).then(|| decision(model, at, to))
 }
 
@@ -205,7 +205,7 @@ fn refund(model: &Model, draw: &mut Draw, state: State) -> Option<Action> {
         let left = paid - model.payments[at].refunded;
         let amount = part.unwrap_or(left);
         if !model.has_answered(&key) && !(1..=left).contains(&amount) {
-            return response.refused(&[model.obstacles(to, amount), vec!["returned"]].concat());
+            return response.refused(&[model.refusal_codes(to, amount), vec!["returned"]].concat());
         }
         Ok(model.debit_once(&key, (to, amount), response)?.unwrap_or_else(|| {
             model.transfer(to, from, amount);

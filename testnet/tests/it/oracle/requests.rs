@@ -77,14 +77,14 @@ fn ask(_: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn accept(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.requests, |it| it.is_open(model))?;
+    let at = draw.pick_mostly_valid(&model.requests, |it| it.is_open(model))?;
     let MoneyRequest { id, from, to, amount, .. } = model.requests[at].clone();
     let request = Request::by(from, format!("/v1/requests/{id}/accept"), json!({}));
     Some(Action::new(request, move |model, response| {
         let asked = &model.requests[at];
         if !asked.is_paid && !asked.is_open(model) {
             let code = if asked.is_lost { "no-request" } else { "request-over" };
-            return response.refused(&[model.obstacles(from, amount), vec![code]].concat());
+            return response.refused(&[model.refusal_codes(from, amount), vec![code]].concat());
         }
         Ok(model.debit_once(&id, (from, amount), response)?.unwrap_or_else(|| {
             model.transfer(from, to, amount);
@@ -96,7 +96,7 @@ fn accept(model: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn end(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.requests, |it| it.is_open(model))?;
+    let at = draw.pick_mostly_valid(&model.requests, |it| it.is_open(model))?;
     let MoneyRequest { ref id, from, to, .. } = model.requests[at];
     let (by, verb) = draw.one_of(&[(from, "decline"), (to, "withdraw")]);
     let request = Request::by(by, format!("/v1/requests/{id}/{verb}"), json!({}));

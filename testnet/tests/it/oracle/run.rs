@@ -37,7 +37,7 @@ impl Plan {
         let replay = format!("HUNDI_ORACLE_SEED={seed} HUNDI_ORACLE_STEPS={steps}");
         println!("{replay}");
         let mut run = Run::new(Self { seed, steps, ..self }).unwrap();
-        if let Err(error) = run.play().and_then(|()| run.finish()) {
+        if let Err(error) = run.run_steps().and_then(|()| run.finish()) {
             run.cluster.root.disable_cleanup(true);
             let files = run.cluster.root.path().display();
             panic!(
@@ -50,7 +50,7 @@ impl Plan {
 }
 
 #[derive(Clone, Copy)]
-enum Card {
+enum StepKind {
     Operation(&'static Operation),
     Fault(&'static Fault),
 }
@@ -87,35 +87,35 @@ impl Run {
         self.only.as_ref().is_none_or(|only| only.split(',').any(|it| it == name))
     }
 
-    fn round(&self) -> Vec<Card> {
+    fn round(&self) -> Vec<StepKind> {
         let operations =
             FEATURES.iter().flat_map(|it| it.operations).filter(|it| self.is_enabled(it.name));
         let faults = FAULTS.iter().filter(|it| self.is_enabled(it.name));
         let faults =
-            faults.flat_map(|it| vec![Card::Fault(it); it.weights[self.cluster.size() - 1]]);
-        operations.flat_map(|it| vec![Card::Operation(it); it.weight]).chain(faults).collect()
+            faults.flat_map(|it| vec![StepKind::Fault(it); it.weights[self.cluster.size() - 1]]);
+        operations.flat_map(|it| vec![StepKind::Operation(it); it.weight]).chain(faults).collect()
     }
 
     /// Returns the step's name and the first of its required outcomes that has not occurred yet.
-    fn missing(&self, card: Card) -> Option<(&'static str, &'static str)> {
-        let (name, outcomes) = match card {
-            Card::Operation(it) if self.plan.needs_every_outcome && self.only.is_none() => {
+    fn missing(&self, kind: StepKind) -> Option<(&'static str, &'static str)> {
+        let (name, outcomes) = match kind {
+            StepKind::Operation(it) if self.plan.needs_every_outcome && self.only.is_none() => {
                 (it.name, it.outcomes)
             }
-            Card::Operation(it) => (it.name, &it.outcomes[..1]),
-            Card::Fault(it) => (it.name, &["done"][..]),
+            StepKind::Operation(it) => (it.name, &it.outcomes[..1]),
+            StepKind::Fault(it) => (it.name, &["done"][..]),
         };
         outcomes.iter().map(|outcome| (name, *outcome)).find(|it| !self.reached.contains_key(it))
     }
 
     /// Returns whether this kind of step may help to reach a missing outcome. After the planned
     /// steps, only such steps run.
-    fn leads_to_missing(&self, card: Card) -> bool {
-        match card {
-            Card::Fault(it) => {
-                self.missing(card).is_some() || self.plan.needs_every_outcome && !it.restarts
+    fn leads_to_missing(&self, kind: StepKind) -> bool {
+        match kind {
+            StepKind::Fault(it) => {
+                self.missing(kind).is_some() || self.plan.needs_every_outcome && !it.restarts
             }
-            Card::Operation(it) => {
+            StepKind::Operation(it) => {
                 let own = FEATURES
                     .iter()
                     .filter(|feature| feature.operations.iter().any(|other| other.name == it.name));
@@ -123,12 +123,12 @@ impl Run {
                 let is_cleared = self.reached.contains_key(&("clearing", "done"));
                 ["deposit", "resume"].contains(&it.name)
                     || !is_cleared && ["grant", "hand-in"].contains(&it.name)
-                    || related.any(|other| self.missing(Card::Operation(other)).is_some())
+                    || related.any(|other| self.missing(StepKind::Operation(other)).is_some())
             }
         }
     }
 
-    fn play(&mut self) -> Result<()> {
+    fn run_steps(&mut self) -> Result<()> {
         let (round, mut deck) = (self.round(), Vec::new());
         ensure!(!round.is_empty(), "HUNDI_ORACLE_ONLY names no operation or fault");
         loop {
@@ -141,13 +141,13 @@ impl Run {
                 deck.clone_from(&round);
             }
             self.step += 1;
-            let card = deck.swap_remove(self.draw.index(deck.len()));
-            if self.step > self.plan.steps && !self.leads_to_missing(card) {
+            let kind = deck.swap_remove(self.draw.index(deck.len()));
+            if self.step > self.plan.steps && !self.leads_to_missing(kind) {
                 continue;
             }
-            match card {
-                Card::Operation(it) => _ = self.attempt(it.name, it.generate)?,
-                Card::Fault(it) => {
+            match kind {
+                StepKind::Operation(it) => _ = self.attempt(it.name, it.generate)?,
+                StepKind::Fault(it) => {
                     println!("{} FAULT {}", self.step, it.name);
                     if (it.inject)(self).context(it.name)? {
                         *self.reached.entry((it.name, "done")).or_default() += 1;
@@ -195,12 +195,15 @@ impl Run {
     pub(super) fn perform(&mut self, action: Action) -> Result<&'static str> {
         let gateway = self.draw.index(self.cluster.size());
         let response = self.cluster.client.send(gateway, &action.request)?;
-        Ok(self.judge(&[(action, response)])?[0])
+        Ok(self.check_responses(&[(action, response)])?[0])
     }
 
     /// Checks linearisability: finds a serial order of the concurrent actions that explains their
     /// responses and the balances. Returns their outcomes.
-    pub(super) fn judge(&mut self, done: &[(Action, Response)]) -> Result<Vec<&'static str>> {
+    pub(super) fn check_responses(
+        &mut self,
+        done: &[(Action, Response)],
+    ) -> Result<Vec<&'static str>> {
         for (action, response) in done {
             println!(
                 "{} {}: {} -> {:.300}",
@@ -220,7 +223,7 @@ impl Run {
             model.is_racing = done.len() > 1;
             let judged = order.into_iter().try_for_each(|at| {
                 let (action, response) = &done[at];
-                (action.judge)(&mut model, response)
+                (action.check)(&mut model, response)
                     .map(|it| outcomes[at] = it)
                     .context(action.name)
             });
@@ -242,7 +245,7 @@ impl Run {
     /// Checks all balances, orders and vouchers against the model, after a fault or a clock
     /// advance.
     pub(super) fn check(&mut self) -> Result<()> {
-        self.judge(&[])?;
+        self.check_responses(&[])?;
         check::other_bank(&self.cluster.client, &self.model)?;
         check::orders(&self.cluster.client, &self.model)?;
         check::sheets(&self.cluster.client, &self.model, &self.draw.accounts)

@@ -23,7 +23,7 @@ pub(super) const FEATURE: Feature = Feature {
     },
     redeem: |model, draw| {
         let at = draw.pick(&model.tokens, |it| it.is_good(model))?;
-        Some(collecting(model, draw, at))
+        Some(collect_action(model, draw, at))
     },
 };
 
@@ -158,11 +158,11 @@ pub(super) fn issue(_: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn report(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.tokens, |it| it.is_good(model) && !it.is_reported)?;
+    let at = draw.pick_mostly_valid(&model.tokens, |it| it.is_good(model) && !it.is_reported)?;
     let from = model.tokens[at].from;
     Some(Action::new(model.tokens[at].sync(from, None), move |model, response| {
         let token = &model.tokens[at];
-        if let Some(outcome) = unusable(model, token, None, response)? {
+        if let Some(outcome) = check_unusable(model, token, None, response)? {
             return Ok(outcome);
         }
         if token.is_reported {
@@ -182,15 +182,15 @@ fn report(model: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn collect(model: &Model, draw: &mut Draw) -> Option<Action> {
-    let at = draw.mostly(&model.tokens, |it| it.is_good(model))?;
-    Some(collecting(model, draw, at))
+    let at = draw.pick_mostly_valid(&model.tokens, |it| it.is_good(model))?;
+    Some(collect_action(model, draw, at))
 }
 
-fn collecting(model: &Model, draw: &mut Draw, at: usize) -> Action {
+fn collect_action(model: &Model, draw: &mut Draw, at: usize) -> Action {
     let Token { from, spent, .. } = model.tokens[at];
     let to = draw.other_than(from);
     Action::new(model.tokens[at].sync(to, Some(&draw.app_ids[to])), move |model, response| {
-        if let Some(outcome) = unusable(model, &model.tokens[at], Some(to), response)? {
+        if let Some(outcome) = check_unusable(model, &model.tokens[at], Some(to), response)? {
             return Ok(outcome);
         }
         if model.paused[from] {
@@ -209,7 +209,7 @@ fn collecting(model: &Model, draw: &mut Draw, at: usize) -> Action {
 
 /// Checks the response for a token that cannot be used now, such as a spent or expired one, and
 /// returns the outcome. Returns `None` if the token is usable.
-fn unusable(
+fn check_unusable(
     model: &Model,
     token: &Token,
     payee: Option<Customer>,

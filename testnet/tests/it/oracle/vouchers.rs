@@ -30,7 +30,7 @@ pub(super) const FEATURE: Feature = Feature {
     redeem: |model, draw| {
         let at = draw.pick(&model.sheets, |it| it.can_pay(model))?;
         let place = draw.pick(&model.sheets[at].paid_to, Option::is_none)?;
-        Some(claiming(model, draw, (at, place)))
+        Some(claim_action(model, draw, (at, place)))
     },
 };
 
@@ -153,24 +153,24 @@ pub(super) fn make(_: &Model, draw: &mut Draw) -> Option<Action> {
 type Voucher = (usize, usize);
 
 fn pick(model: &Model, draw: &mut Draw) -> Option<Voucher> {
-    let at = draw.mostly(&model.sheets, |it| it.can_pay(model))?;
-    let place = draw.mostly(&model.sheets[at].paid_to, Option::is_none)?;
+    let at = draw.pick_mostly_valid(&model.sheets, |it| it.can_pay(model))?;
+    let place = draw.pick_mostly_valid(&model.sheets[at].paid_to, Option::is_none)?;
     (!model.sheets[at].printed.is_empty()).then_some((at, place))
 }
 
 fn take(model: &Model, draw: &mut Draw, field: &str) -> Option<Action> {
     let (voucher, at_desk) = (pick(model, draw)?, draw.one_in(2));
-    Some(taking(model, draw, voucher, field, at_desk))
+    Some(take_action(model, draw, voucher, field, at_desk))
 }
 
 /// Generates a staff redemption of a valid voucher, which needs no customer login.
-pub(super) fn take_at_desk(model: &Model, draw: &mut Draw) -> Option<Action> {
+pub(super) fn redeem_as_staff(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick(&model.sheets, |it| it.can_pay(model) && it.is_open(model))?;
     let place = draw.pick(&model.sheets[at].paid_to, Option::is_none)?;
-    Some(taking(model, draw, (at, place), "code", true))
+    Some(take_action(model, draw, (at, place), "code", true))
 }
 
-fn taking(
+fn take_action(
     model: &Model,
     draw: &mut Draw,
     (at, place): Voucher,
@@ -194,12 +194,12 @@ fn taking(
 
 fn claim(model: &Model, draw: &mut Draw) -> Option<Action> {
     let voucher = pick(model, draw)?;
-    Some(claiming(model, draw, voucher))
+    Some(claim_action(model, draw, voucher))
 }
 
 /// Builds the action in which a shop's phone submits a signed claim for a voucher that it accepted
 /// offline.
-fn claiming(model: &Model, draw: &mut Draw, (at, place): Voucher) -> Action {
+fn claim_action(model: &Model, draw: &mut Draw, (at, place): Voucher) -> Action {
     let (sheet, network, time) = (&model.sheets[at], draw.network, draw.time);
     let to = draw.other_than(sheet.from);
     let phone = Arc::clone(&draw.phones[to]);

@@ -1,7 +1,7 @@
 //! Tests how the wallet shows the age of its list of frozen phones, and refunds that it cannot
 //! verify offline.
 
-use super::{ask, copied, keep, paste, pay};
+use super::{copy_codes, paste, pay, request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ fn till_shows_age_of_alerts_and_warns_after_a_day() {
     ravi.press("Get paid").unwrap();
     ravi.sees("Hold this to").unwrap();
     ravi.sees("List of stopped phones: up to date").unwrap();
-    keep(&ravi, "alerts-current");
+    save_screenshot(&ravi, "alerts-current");
     // Use the printed QR code, which unlike a sale's code does not expire when the clock shifts.
     ravi.press("Make a code for the wall").unwrap();
     ravi.sees("Scan, type the amount, pay").unwrap();
@@ -38,7 +38,7 @@ fn till_shows_age_of_alerts_and_warns_after_a_day() {
     }
     let fits = "return document.documentElement.scrollHeight <= innerHeight";
     assert_eq!(ravi.run(fits).unwrap(), true);
-    keep(&ravi, "alerts-stale");
+    save_screenshot(&ravi, "alerts-stale");
 
     ravi.press("Back").unwrap();
     ravi.sees("Pay somebody").unwrap();
@@ -60,18 +60,18 @@ fn refund_under_enrolment_grant_is_pending_until_settled() {
     bank.close().unwrap();
 
     let code = bank.dir().join("code.png");
-    ask(&ravi, "12", "chai", &code);
+    request_payment(&ravi, "12", "chai", &code);
     pay(&asha, &code, "Pay ₹12");
     ravi.press("Scan their screen").unwrap();
-    paste(&ravi, &copied(&asha));
+    paste(&ravi, &copy_codes(&asha));
     asha.press("Done").unwrap();
     for button in ["Next customer", "+ ₹12", "Give it back", "Give ₹12 back"] {
         ravi.press(button).unwrap();
     }
     asha.press("Pay somebody").unwrap();
-    paste(&asha, &copied(&ravi));
+    paste(&asha, &copy_codes(&ravi));
     asha.sees("Only the bank can confirm this refund").unwrap();
-    keep(&asha, "refund-pending");
+    save_screenshot(&asha, "refund-pending");
 
     bank.reopen().unwrap();
     asha.sees("The bank has paid").unwrap();

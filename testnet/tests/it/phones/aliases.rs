@@ -5,7 +5,7 @@ use hundi_testnet::harness::counter::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn an_alias_rotated_after_the_scan_is_paid_only_as_a_saved_contact() {
+fn rotated_alias_is_payable_only_as_saved_contact() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code = bank.dir().join("code.png");

@@ -3,7 +3,7 @@
 
 mod till;
 
-use super::village::{BOXES, Street};
+use super::village::{BOXES, Namespaces};
 use crate::until;
 use hundi_android::App;
 use hundi_testnet::harness::counter::Counter;
@@ -101,7 +101,7 @@ impl Phone {
         self.post("/v1/payments", json!({ "uri": payee.request(minor) }))
     }
 
-    fn waits_for(&self, payment: &Value, state: &str) {
+    fn wait_for_state(&self, payment: &Value, state: &str) {
         let path = format!("/v1/payments/{}", payment["id"].as_str().unwrap());
         until(state, || self.call(&path, Value::Null)["answer"]["state"] == state);
     }
@@ -132,12 +132,12 @@ impl Phone {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_closed_wallet_is_notified_once_of_each_offline_and_online_payment() {
+fn closed_wallet_is_notified_once_per_payment() {
     let bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     ravi.post("/app/wake", json!({}));
     assert_eq!(ravi.next_notification()[0], "₹5000 has arrived");
-    ravi.waits_for(&asha.pay(&ravi, 1_250), "settled");
+    ravi.wait_for_state(&asha.pay(&ravi, 1_250), "settled");
     assert_eq!(ravi.next_notification(), ["₹12.50 has arrived", "from Asha"]);
 
     let (from, to) = (&asha.account()["account"], ravi.request(120_000));
@@ -160,7 +160,7 @@ fn a_closed_wallet_is_notified_once_of_each_offline_and_online_payment() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_named_link_carries_the_bluetooth_session_and_a_poster_has_none() {
+fn sale_link_offers_bluetooth_but_printed_code_does_not() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     bank.close().unwrap();
@@ -181,12 +181,12 @@ fn a_named_link_carries_the_bluetooth_session_and_a_poster_has_none() {
     // through the bank.
     let asha = Phone::start(asha.kill());
     bank.reopen().unwrap();
-    [&asha, &ravi].iter().for_each(|phone| phone.waits_for(&payment, "settled"));
+    [&asha, &ravi].iter().for_each(|phone| phone.wait_for_state(&payment, "settled"));
 }
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_keystore_failure_destroys_nothing_and_a_wrong_clock_is_corrected() {
+fn app_recovers_from_keystore_failure_and_wrong_clock() {
     let bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     let settings = asha.kill();
@@ -203,12 +203,12 @@ fn a_keystore_failure_destroys_nothing_and_a_wrong_clock_is_corrected() {
     let asha = Phone::start(settings);
     assert_eq!(asha.account()["name"], "Asha");
     assert_eq!(asha.get("/v1/phone")["clock_ahead_s"], 0);
-    ravi.waits_for(&asha.pay(&ravi, 700), "settled");
+    ravi.wait_for_state(&asha.pay(&ravi, 700), "settled");
 }
 
 #[test]
 #[ignore = "quick: needs page"]
-fn only_a_blocked_phone_forgets_its_keys() {
+fn only_frozen_phone_can_delete_keys() {
     let bank = Counter::open().unwrap();
     let asha = Phone::joined(&bank, "Asha");
     let author = || asha.get("/v1/status")["author"].as_str().unwrap().to_owned();
@@ -225,7 +225,7 @@ fn only_a_blocked_phone_forgets_its_keys() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn integrity_signals_reach_the_bank_at_joining_and_on_a_change() {
+fn integrity_signals_are_sent_on_join_and_change() {
     let bank = Counter::open().unwrap();
     let asha = Phone::new(&bank, "Asha");
     let decision = || asha.get("/v1/phone")["mesh"]["integrity"].take();
@@ -238,8 +238,8 @@ fn integrity_signals_reach_the_bank_at_joining_and_on_a_change() {
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn phones_find_each_other_on_a_wifi_without_internet_and_carry_payments() {
-    Street::play("app-wifi", |street| {
+fn phones_discover_and_relay_on_offline_wifi() {
+    Namespaces::run("app-wifi", |street| {
         let mut bank = Counter::open().unwrap();
         let phones = ["Asha", "Ravi", "Lata"].map(|name| Phone::joined(&bank, name).kill());
         bank.close().unwrap();
@@ -249,19 +249,19 @@ fn phones_find_each_other_on_a_wifi_without_internet_and_carry_payments() {
         let [asha, ravi] = street.at_box(|| Ok([asha, ravi].map(Phone::start)));
         let lata = Phone::start(lata);
         let payment = asha.pay(&ravi, 900);
-        asha.waits_for(&payment, "received");
+        asha.wait_for_state(&payment, "received");
         until("Lata carries it", || lata.get("/v1/phone")["carried"] == 1);
         until("Lata sees both", || lata.get("/v1/phone")["mesh"]["wifi_peers"] == 2);
         assert_eq!([&asha, &ravi].map(|it| it.get("/v1/phone")["carried"].take()), [0, 0]);
         bank.reopen().unwrap();
-        ravi.waits_for(&payment, "settled");
+        ravi.wait_for_state(&payment, "settled");
     });
 }
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn phones_pay_through_a_box_and_reject_one_with_another_key() {
-    Street::play("app-box", |street| {
+fn phones_pay_through_hub_and_reject_wrong_key() {
+    Namespaces::run("app-box", |street| {
         let mut bank = Counter::open().unwrap();
         let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
         let name = &street.at_box(|| VillageBox::start(&bank, BOXES[0], &[])).name;
@@ -277,13 +277,13 @@ fn phones_pay_through_a_box_and_reject_one_with_another_key() {
         for phone in [&asha, &ravi] {
             until("the box answers", || phone.get("/v1/phone")["boxes"] == json!([name]));
         }
-        asha.waits_for(&asha.pay(&ravi, 300), "received");
+        asha.wait_for_state(&asha.pay(&ravi, 300), "received");
     });
 }
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_laptop_joins_with_a_pasted_link_and_pays_the_app() {
+fn laptop_joins_by_pasted_link_and_pays_app() {
     let bank = Counter::open().unwrap();
     let ravi = Phone::joined(&bank, "Ravi");
     let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("laptop"));
@@ -297,12 +297,12 @@ fn a_laptop_joins_with_a_pasted_link_and_pays_the_app() {
     let _laptop = Process::start(&hundi, &dir, &bank.dir().join("laptop.log"), &args).unwrap();
     until("it has a limit", || run(&["balance"]).unwrap()["left_minor"] == 100_000);
     assert_eq!(run(&["account"]).unwrap()["balance_minor"], 400_000);
-    ravi.waits_for(&run(&["pay", ravi.request(4_000).as_str().unwrap()]).unwrap(), "settled");
+    ravi.wait_for_state(&run(&["pay", ravi.request(4_000).as_str().unwrap()]).unwrap(), "settled");
 }
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_bound_voucher_is_signed_over_to_one_shop_even_after_a_crash() {
+fn bound_voucher_keeps_single_payee_after_crash() {
     let bank = Counter::open().unwrap();
     let [asha, ravi, lata] = ["Asha", "Ravi", "Lata"].map(|name| Phone::joined(&bank, name));
     let (from, author) = (&asha.account()["account"], &asha.get("/v1/status")["author"]);
@@ -326,7 +326,7 @@ fn a_bound_voucher_is_signed_over_to_one_shop_even_after_a_crash() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn the_audit_runs_when_only_a_flag_enables_the_public_listener() {
+fn audit_runs_when_public_listener_is_set_by_flag() {
     let bank = Counter::open().unwrap();
     let dir = bank.dir().join("bank");
     let settings = "android_app = \"apk\"\npublic_url = \"https://pay.example.org\"\n";
@@ -337,7 +337,7 @@ fn the_audit_runs_when_only_a_flag_enables_the_public_listener() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_delegate_key_pays_by_code_survives_a_restart_and_returns_the_rest() {
+fn delegate_key_pays_offline_and_returns_unspent_funds() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi, shop] = ["Asha", "Ravi", "Shop"].map(|name| Phone::joined(&bank, name));
     let policy =
@@ -379,14 +379,14 @@ fn a_delegate_key_pays_by_code_survives_a_restart_and_returns_the_rest() {
     for code in key(&ravi, &format!("{path}/codes"), Value::Null)["codes"].as_array().unwrap() {
         shop.post("/v1/codes", json!({ "text": code }));
     }
-    shop.waits_for(&payment, "received");
+    shop.wait_for_state(&payment, "received");
     assert_eq!(shop.get(&path)["name"], "Asha via Ravi");
 
     let switched_off = ravi.kill();
     bank.reopen().unwrap();
     until("the owner is online", || asha.get("/v1/phone")["online"] == true);
     act(&asha, "revoke");
-    shop.waits_for(&payment, "settled");
+    shop.wait_for_state(&payment, "settled");
     let ravi = Phone::start(switched_off);
     until("the key is frozen", || key(&ravi, "/v1/phone", Value::Null)["frozen"] == true);
     key(&ravi, "/v1/close", json!({}));

@@ -1,13 +1,13 @@
 //! Tests the wallet's feedback: each payment is announced once, the history is complete, and every
 //! error offers a next step.
 
-use super::keep;
+use super::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
 use serde_json::{Value, json};
 
 /// Calls the device API of the wallet running in the page.
-fn device(phone: &Window<'_>, path: &str, body: &Value) -> Value {
+fn call_device(phone: &Window<'_>, path: &str, body: &Value) -> Value {
     phone
         .run(&format!("return import('/page/device.js').then((it) => it.ask({path:?}, {body}))"))
         .unwrap()
@@ -23,7 +23,7 @@ fn sell(shop: &Window<'_>, sum: &str) -> Value {
 
 /// Script that mocks speech synthesis and records the spoken text. Its voices load late, as
 /// Chrome's do.
-const VOICES: &str = "
+const MOCK_SPEECH: &str = "
     let voices = [];
     const speech = Object.assign(new EventTarget(), {
         getVoices() {
@@ -37,15 +37,16 @@ const VOICES: &str = "
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn each_payment_is_told_once_whatever_the_shop_looks_at() {
+fn payment_is_announced_once_on_any_screen() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [shop, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
-    shop.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": VOICES })).unwrap();
+    shop.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": MOCK_SPEECH }))
+        .unwrap();
     shop.run("location.reload()").unwrap();
-    let said =
+    let spoken =
         || shop.run("return sessionStorage.said ?? ''").unwrap().as_str().unwrap().to_owned();
-    let hears = |sum: &str| shop.until(|| Ok(said().contains(sum)), sum).unwrap();
+    let wait_for_speech = |sum: &str| shop.until(|| Ok(spoken().contains(sum)), sum).unwrap();
 
     // A payment arrives while the shop's scanner is open. "Back" in the scanner returns to the
     // sale.
@@ -54,43 +55,44 @@ fn each_payment_is_told_once_whatever_the_shop_looks_at() {
     shop.press("Back").unwrap();
     shop.sees("Hold this to their phone").unwrap();
     shop.press("Scan their screen").unwrap();
-    device(&asha, "/v1/payments", &json!({ "uri": uri }));
+    call_device(&asha, "/v1/payments", &json!({ "uri": uri }));
     shop.press("Next customer").unwrap();
-    hears("₹40");
+    wait_for_speech("₹40");
 
     // A payment arrives after the shop has left the QR screen. The sale must close, so that the
     // next customer cannot pass it off as theirs.
     let uri = sell(&shop, "41");
     shop.run("history.back()").unwrap();
     shop.sees("Pay somebody").unwrap();
-    device(&asha, "/v1/payments", &json!({ "uri": uri }));
-    hears("₹41");
+    call_device(&asha, "/v1/payments", &json!({ "uri": uri }));
+    wait_for_speech("₹41");
     assert_eq!(shop.run("return localStorage.sale ?? null").unwrap(), Value::Null);
 
     // Two payments arrive while the wallet is closed.
-    let wall = device(&shop, "/v1/requests", &json!({ "standing": true, "expires_s": 999_999 }));
+    let wall =
+        call_device(&shop, "/v1/requests", &json!({ "standing": true, "expires_s": 999_999 }));
     let page = shop.run("return location.href").unwrap();
     shop.go(&format!("{}v1/bank", page.as_str().unwrap())).unwrap();
     for minor in [4_200, 4_300] {
-        device(
+        call_device(
             &asha,
             "/v1/payments",
             &json!({ "uri": wall["uri"], "amount_minor": minor, "again": true }),
         );
     }
     shop.go(page.as_str().unwrap()).unwrap();
-    ["₹42", "₹43"].into_iter().for_each(hears);
-    keep(&shop, "two-arrived");
-    assert_eq!(said().matches(" received from Asha.").count(), 4, "{}", said());
+    ["₹42", "₹43"].into_iter().for_each(wait_for_speech);
+    save_screenshot(&shop, "two-arrived");
+    assert_eq!(spoken().matches(" received from Asha.").count(), 4, "{}", spoken());
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn the_list_has_all_payments_of_the_account_however_many() {
+fn long_history_lists_every_payment() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let post = |path: &str, body: Value| bank.client().post::<Value>(path, &body).unwrap();
-    let to = device(&shop, "/v1/account", &json!({}))["account"].clone();
+    let to = call_device(&shop, "/v1/account", &json!({}))["account"].clone();
     let from =
         post("/v1/accounts", json!({ "name": "Asha", "currency": "INR" }))["account"].clone();
     post(
@@ -134,7 +136,7 @@ fn the_list_has_all_payments_of_the_account_however_many() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn what_cannot_be_done_is_said_with_a_way_on() {
+fn errors_are_explained_with_next_step() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", true).unwrap();
     let keys = "for (const [key, ctrlKey] of [['1'], ['2'], ['1', true], [','], ['5'], ['0']])
@@ -147,7 +149,7 @@ fn what_cannot_be_done_is_said_with_a_way_on() {
 
     // An expired QR code is no longer displayed.
     let request =
-        device(&shop, "/v1/requests", &json!({ "amount_minor": 4_000, "expires_s": 600 }));
+        call_device(&shop, "/v1/requests", &json!({ "amount_minor": 4_000, "expires_s": 600 }));
     shop.run(&format!(
         "localStorage.sale = JSON.stringify({{ request: {request}, memo: '' }}); location.reload()"
     ))
@@ -155,7 +157,7 @@ fn what_cannot_be_done_is_said_with_a_way_on() {
     shop.sees("Hold this to their phone").unwrap();
     shop.run("window.now = Date.now; Date.now = () => window.now() + 601_000").unwrap();
     shop.sees("This code has expired").unwrap();
-    keep(&shop, "code-ended-dark");
+    save_screenshot(&shop, "code-ended-dark");
     let anew = "[...document.querySelectorAll('button')].find((it) => it.textContent === 'Show a new code').click(); Date.now = window.now";
     shop.run(anew).unwrap();
     let is_new = format!(
@@ -167,7 +169,7 @@ fn what_cannot_be_done_is_said_with_a_way_on() {
     shop.run("navigator.clipboard.writeText = () => Promise.reject(new Error('no'))").unwrap();
     shop.press("Copy it as a link").unwrap();
     shop.sees("does not let the page copy").unwrap();
-    keep(&shop, "no-copy-dark");
+    save_screenshot(&shop, "no-copy-dark");
     shop.press("Scan their screen").unwrap();
     let picture = bank.dir().join("photo.heic");
     std::fs::write(&picture, b"ftypheic").unwrap();
@@ -177,7 +179,7 @@ fn what_cannot_be_done_is_said_with_a_way_on() {
     // Another window asks to take over the wallet.
     shop.run("new BroadcastChannel('hundi').postMessage('wanted')").unwrap();
     shop.sees("open in another window").unwrap();
-    keep(&shop, "elsewhere-dark");
+    save_screenshot(&shop, "elsewhere-dark");
     shop.press("Use it here").unwrap();
     shop.press("Back").unwrap();
     shop.sees("Hold this to their phone").unwrap();

@@ -1,6 +1,6 @@
 //! External payments in the wallet, against the sandbox's simulated providers.
 
-use super::{keep, keeps_page, paste};
+use super::{paste, save_screenshot, wait_until_cached};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::PHONE;
@@ -41,7 +41,7 @@ fn scan(phone: &Window<'_>, code: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
+fn wallet_deposits_withdraws_once_and_pays_upi() {
     let (dir, gateway) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap().gateway);
     let log = dir.path().join("sandbox.log");
     let mut command = Command::new(&gateway);
@@ -63,7 +63,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     let mut confirm = Command::new(&gateway);
     confirm.args(["confirm", digits.as_str().unwrap(), "--dir", &after("HUNDI_GATEWAY_DIR=")]);
     assert!(confirm.output().unwrap().status.success());
-    keeps_page(&phone);
+    wait_until_cached(&phone);
 
     // The provider's redirect passes through the service worker, and reopens the deposit.
     phone.press("Add money").unwrap();
@@ -88,7 +88,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.press("Continue").unwrap();
     phone.sees("This name was checked by their bank").unwrap();
     assert_eq!(phone.run("return document.querySelector('.tick input').checked").unwrap(), false);
-    keep(&phone, "withdrawal");
+    save_screenshot(&phone, "withdrawal");
     phone.run(LOSE_REPLY).unwrap();
     phone.press("510.75").unwrap();
     phone.until(|| Ok(phone.run("return window.isLost")? == true), "a lost reply").unwrap();
@@ -130,7 +130,7 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.write("[name=amount]", "25").unwrap();
     phone.press("Continue").unwrap();
     phone.sees("1 NGN =").unwrap();
-    keep(&phone, "upi-id");
+    save_screenshot(&phone, "upi-id");
     phone.until(is_paid, "a paid UPI ID").unwrap();
     phone.sees("9876543210@ybl").unwrap();
 }

@@ -1,7 +1,7 @@
 //! Tests delegated spending and children's accounts in the wallet, from the invitation to an
 //! approved payment.
 
-use super::{ask, copied, keep, keeps_page, paste, pay};
+use super::{copy_codes, paste, pay, request_payment, save_screenshot, wait_until_cached};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
 
@@ -38,7 +38,7 @@ fn type_pin(phone: &Window<'_>, prompt: &str, pin: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_delegates_request_survives_a_reload_and_all_three_receipts_name_both() {
+fn approved_delegate_payment_names_owner_and_delegate() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
@@ -47,14 +47,14 @@ fn a_delegates_request_survives_a_reload_and_all_three_receipts_name_both() {
     ravi.reload().unwrap();
 
     let code = bank.dir().join("code.png");
-    ask(&shop, "150", "lunch", &code);
+    request_payment(&shop, "150", "lunch", &code);
     pay(&ravi, &code, "Pay from Asha");
     ravi.sees("Waiting for Asha").unwrap();
     ravi.reload().unwrap();
     ravi.sees("Waiting for Asha").unwrap();
     ravi.press("Look").unwrap();
     asha.sees("Ravi asks to pay ₹150").unwrap();
-    keep(&asha, "approval-card");
+    save_screenshot(&asha, "approval-card");
     press_all(&asha, &["Decide", "Approve ₹150"]);
     for phone in [&asha, &ravi, &shop] {
         phone.sees("Paid by Asha via Ravi").unwrap();
@@ -63,7 +63,7 @@ fn a_delegates_request_survives_a_reload_and_all_three_receipts_name_both() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
+fn minor_requests_exception_and_stays_locked_offline() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
@@ -71,12 +71,12 @@ fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
     type_pin(&ravi, "Choose a PIN", "2580");
     type_pin(&ravi, "once more", "2580");
     ravi.sees("left today").unwrap();
-    keeps_page(&ravi);
+    wait_until_cached(&ravi);
     ravi.reload().unwrap();
     ravi.sees("You have").unwrap();
 
     let code = bank.dir().join("code.png");
-    ask(&shop, "150", "lunch", &code);
+    request_payment(&shop, "150", "lunch", &code);
     pay(&ravi, &code, "Pay ₹150");
     type_pin(&ravi, "Type your PIN", "1111");
     type_pin(&ravi, "Wrong PIN", "2580");
@@ -89,7 +89,7 @@ fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
     asha.sees("exception allowed by Asha").unwrap();
     asha.run("history.back()").unwrap();
     asha.sees("Their balance\n₹4,850").unwrap();
-    keep(&asha, "child");
+    save_screenshot(&asha, "child");
     asha.press("Send pocket money").unwrap();
     asha.write("input.large", "20").unwrap();
     asha.press("Pay ₹20").unwrap();
@@ -106,7 +106,7 @@ fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_delegate_pays_without_the_bank() {
+fn delegate_pays_offline() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
@@ -120,14 +120,14 @@ fn a_delegate_pays_without_the_bank() {
     let is_ready =
         |it: serde_json::Value| it["left_minor"] == 8_000 && it["name"] == "Asha via Ravi";
     ravi.until(|| Ok(is_ready(ravi.run(left)?)), "a key with a limit and a name").unwrap();
-    keeps_page(&ravi);
+    wait_until_cached(&ravi);
     bank.close().unwrap();
     ravi.reload().unwrap();
 
     let code = bank.dir().join("code.png");
-    ask(&shop, "30", "lunch", &code);
+    request_payment(&shop, "30", "lunch", &code);
     pay(&ravi, &code, "Pay from Asha");
     shop.press("Scan their screen").unwrap();
-    paste(&shop, &copied(&ravi));
+    paste(&shop, &copy_codes(&ravi));
     shop.sees("Asha via Ravi").unwrap();
 }

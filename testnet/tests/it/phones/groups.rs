@@ -1,9 +1,9 @@
 //! Browser tests of bill-splitting groups: edits made online, offline and through village hubs,
 //! late synchronisation, and an outdated wallet version.
 
-use super::village::{BOXES, Street};
-use super::{keep, keeps_page, paste};
-use crate::accessible::Judge;
+use super::village::{BOXES, Namespaces};
+use super::{paste, save_screenshot, wait_until_cached};
+use crate::accessible::AxeChecker;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::harness::road::Road;
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 /// Enrols one phone per name. Each connects through its own proxy, so that a test can take it
 /// offline.
-fn phones<'d, const N: usize>(
+fn enrol_phones<'d, const N: usize>(
     bank: &Counter,
     driver: &'d Driver,
     names: [&str; N],
@@ -24,7 +24,7 @@ fn phones<'d, const N: usize>(
         let phone = driver.open_by(PHONE, &road).unwrap();
         bank.invite(&phone, name).unwrap();
         bank.join(&phone, |_| ()).unwrap();
-        keeps_page(&phone);
+        wait_until_cached(&phone);
         phone.run("window.confirm = () => true").unwrap();
         (phone, road)
     })
@@ -46,7 +46,7 @@ fn open_bill(phone: &Window<'_>, title: &str) {
 }
 
 /// Creates the group "Friday" and returns its invitation link.
-fn begin(phone: &Window<'_>) -> String {
+fn create_group(phone: &Window<'_>) -> String {
     phone.press("New group").unwrap();
     phone.write("input[name=group]", "Friday").unwrap();
     phone.press("Start the group").unwrap();
@@ -79,7 +79,7 @@ fn retype(phone: &Window<'_>, name: &str, text: &str) {
         .unwrap();
 }
 
-fn has_note(phone: &Window<'_>, text: &str) {
+fn wait_for_note(phone: &Window<'_>, text: &str) {
     let note = "return document.querySelector('input[name=note]')?.value";
     phone.until(|| Ok(phone.run(note)? == text), text).unwrap();
 }
@@ -92,37 +92,38 @@ fn tick(phone: &Window<'_>, label: &str) {
     phone.until(|| Ok(phone.run(&tick)? == true), label).unwrap();
 }
 
-fn held(bank: &Counter) -> u64 {
+fn total_held(bank: &Counter) -> u64 {
     let holds: Value = bank.client().get("/v1/holds").unwrap();
     holds["holds"].as_array().unwrap().iter().map(|it| it["held_minor"].as_u64().unwrap()).sum()
 }
 
-fn has(phone: &Window<'_>, sum: &str) {
+fn assert_balance(phone: &Window<'_>, sum: &str) {
     phone.run("location.reload()").unwrap();
     phone.sees(&format!("You have {sum} ")).unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
-    let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
-    let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
+fn shared_bill_survives_edit_conflict_and_refusal() {
+    let (bank, driver, axe) =
+        (Counter::open().unwrap(), Driver::start().unwrap(), AxeChecker::new());
+    let all = enrol_phones(&bank, &driver, ["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
     let [(asha, _), (ravi, ravis), (meena, meenas), (kiran, _), (dev, _)] = &all;
-    let seen = |phone: &Window<'_>, text: &str, name: &str| {
+    let check_screen = |phone: &Window<'_>, text: &str, name: &str| {
         phone.sees(text).unwrap();
-        keep(phone, name);
-        judge.look(phone, name);
+        save_screenshot(phone, name);
+        axe.assert_accessible(phone, name);
     };
     let has_module = "return caches.match('/page/groups/groups.wasm').then(Boolean)";
     assert_eq!(asha.run(has_module).unwrap(), false, "a wallet does not grow by groups");
     open_groups(asha);
-    seen(asha, "Share bills, and settle up once", "groups-none");
-    let link = begin(asha);
+    check_screen(asha, "Share bills, and settle up once", "groups-none");
+    let link = create_group(asha);
     [ravi, meena, kiran, dev].into_iter().for_each(|phone| join(phone, &link));
-    seen(asha, "Dev", "groups-people");
+    check_screen(asha, "Dev", "groups-people");
     asha.press("To the bills").unwrap();
     add_bill(asha, "Dinner", "1,240");
-    seen(asha, "₹248", "groups-bill");
+    check_screen(asha, "₹248", "groups-bill");
 
     // Two members go offline, reload the wallet and make conflicting edits to the amount.
     for (phone, road, sum) in [(ravi, ravis, "1300"), (meena, meenas, "१२५०")] {
@@ -136,8 +137,8 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     meena.press("Collect ₹1,250").unwrap();
     meena.sees("any member with a network can collect it").unwrap();
     [ravis, meenas].into_iter().for_each(Road::reopen);
-    has_note(asha, "with the tip");
-    seen(asha, "Which is right?", "groups-dispute");
+    wait_for_note(asha, "with the tip");
+    check_screen(asha, "Which is right?", "groups-dispute");
     asha.sees("Ravi: ₹1,300").unwrap();
     asha.press("Meena: ₹1,250").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("Which is right?")), "one sum").unwrap();
@@ -147,27 +148,27 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     asha.press("Collect ₹1,250").unwrap();
     retype(asha, "sum", "1250");
     asha.press("Collect ₹1,250").unwrap();
-    seen(asha, "pays Asha when all have paid", "groups-collect");
+    check_screen(asha, "pays Asha when all have paid", "groups-collect");
     asha.press("Ask everybody to pay").unwrap();
     asha.sees("1 of 5 have paid").unwrap();
 
     // Meena pays from the group screen and Kiran from his home screen. Dev declines.
     meena.press("Pay my ₹250").unwrap();
     kiran.run("location.reload()").unwrap();
-    seen(kiran, "Dinner: ₹250", "groups-card");
+    check_screen(kiran, "Dinner: ₹250", "groups-card");
     kiran.run("document.querySelector('.card .do').click()").unwrap();
     for phone in [meena, kiran] {
         phone.press("Pay ₹250").unwrap();
         phone.sees("Open the bill").unwrap();
     }
-    seen(kiran, "Held by the bank until all have paid", "groups-held");
+    check_screen(kiran, "Held by the bank until all have paid", "groups-held");
     open_bill(dev, "Dinner");
-    seen(dev, "3 of 5 have paid", "groups-paying");
-    assert_eq!(held(&bank), 50_000);
+    check_screen(dev, "3 of 5 have paid", "groups-paying");
+    assert_eq!(total_held(&bank), 50_000);
     dev.press("I will not pay this").unwrap();
-    seen(asha, "Dev said no.", "groups-refused");
+    check_screen(asha, "Dev said no.", "groups-refused");
     kiran.sees("your share came back").unwrap();
-    assert_eq!(held(&bank), 0);
+    assert_eq!(total_held(&bank), 0);
 
     // Dev had only tea, so split the bill by item and collect again.
     tick(asha, "By item");
@@ -189,7 +190,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
         .unwrap();
     }
     asha.until(|| Ok(asha.text()?.matches("₹300").count() == 4), "four thalis").unwrap();
-    seen(asha, "₹50", "groups-items");
+    check_screen(asha, "₹50", "groups-items");
     asha.press("Collect ₹1,250").unwrap();
     asha.press("Ask everybody to pay").unwrap();
     for (phone, share) in [(ravi, "₹300"), (meena, "₹300"), (kiran, "₹300"), (dev, "₹50")] {
@@ -199,26 +200,26 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
         phone.sees("Open the bill").unwrap();
     }
     dev.sees("●●● Paid").unwrap();
-    seen(asha, "Paid to Asha", "groups-paid");
+    check_screen(asha, "Paid to Asha", "groups-paid");
     asha.press("Back").unwrap();
-    seen(asha, "5 people", "groups-group");
-    assert_eq!(held(&bank), 0);
+    check_screen(asha, "5 people", "groups-group");
+    assert_eq!(total_held(&bank), 0);
     for (phone, sum) in [(asha, "₹5,950"), (kiran, "₹4,700"), (dev, "₹4,950")] {
-        has(phone, sum);
+        assert_balance(phone, sum);
     }
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
-    Street::play("groups", |street| {
+fn travelling_member_syncs_bill_between_hubs() {
+    Namespaces::run("groups", |street| {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let [mut east, west] =
             [0, 1].map(|at| street.at_box(|| VillageBox::start(&bank, BOXES[at], &[])));
-        let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
+        let all = enrol_phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
         let [(asha, _), (ravi, _), (meena, _)] = &all;
         open_groups(asha);
-        let link = begin(asha);
+        let link = create_group(asha);
         [ravi, meena].into_iter().for_each(|phone| join(phone, &link));
         asha.sees("Meena").unwrap();
         asha.press("To the bills").unwrap();
@@ -238,10 +239,10 @@ fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
         retype(asha, "note", "new valve");
         retype(ravi, "sum", "1200");
         goes_to(meena, &east);
-        has_note(meena, "new valve");
+        wait_for_note(meena, "new valve");
         east.cut_power().unwrap();
         goes_to(meena, &west);
-        has_note(ravi, "new valve");
+        wait_for_note(ravi, "new valve");
         meena.sees("₹400").unwrap();
         assert!(asha.text().unwrap().contains("Collect ₹900"));
         street.at_box(|| east.power_on());
@@ -254,12 +255,12 @@ fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
 /// deploys a new wallet version.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_not() {
+fn offline_member_catches_up_but_removed_member_cannot() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
-    let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
+    let all = enrol_phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
     let [(asha, _), (ravi, ravis), (meena, _)] = &all;
     open_groups(asha);
-    let link = begin(asha);
+    let link = create_group(asha);
     join(ravi, &link);
     asha.sees("Ravi").unwrap();
     ravis.close();
@@ -335,19 +336,20 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn a_debt_is_settled_offline_online_and_in_cash_across_reloads_and_a_removal() {
-    let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
-    let [(asha, _), (ravi, ravis)] = &phones(&bank, &driver, ["Asha", "Ravi"]);
+fn group_debt_settles_offline_online_and_in_cash() {
+    let (bank, driver, axe) =
+        (Counter::open().unwrap(), Driver::start().unwrap(), AxeChecker::new());
+    let [(asha, _), (ravi, ravis)] = &enrol_phones(&bank, &driver, ["Asha", "Ravi"]);
     let press = |phone: &Window<'_>, buttons: &[&str]| {
         buttons.iter().for_each(|it| phone.press(it).unwrap());
     };
     open_groups(asha);
-    join(ravi, &begin(asha));
+    join(ravi, &create_group(asha));
     asha.sees("Ravi").unwrap();
     asha.press("To the bills").unwrap();
     add_bill(asha, "Hotel", "900");
     press(asha, &["Done", "Settle up", "Remind"]);
-    judge.look(asha, "groups-settle");
+    axe.assert_accessible(asha, "groups-settle");
     let has_code = "return import('/page/groups/store.js').then((it) => it.snapshots())
         .then(([{ summary }]) => Boolean(summary.accounts[0].code && summary.transfers[0]?.reminded_at))";
     ravi.until(|| Ok(ravi.run(has_code)? == true), "Asha's code and reminder").unwrap();
@@ -377,7 +379,7 @@ fn a_debt_is_settled_offline_online_and_in_cash_across_reloads_and_a_removal() {
     open_groups(ravi);
     ravi.press("Friday").unwrap();
     [asha, ravi].into_iter().for_each(|it| it.sees("Settled up").unwrap());
-    has(ravi, "₹4,600");
+    assert_balance(ravi, "₹4,600");
     // The bank cannot read the memo of the offline payment, so each wallet labels it.
     let treatments = "return import('/page/online.js').then((it) => it.atCounter('/v1/statements/combined/lines'))
         .then(({ lines }) => lines.filter((it) => it.line.id?.length === 64).map((it) => it.label.treatment))";
@@ -389,11 +391,11 @@ fn a_debt_is_settled_offline_online_and_in_cash_across_reloads_and_a_removal() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn newcomer_takes_over_a_guest_and_is_charged_once() {
+fn new_member_replaces_guest_and_is_charged_once() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
-    let [(asha, _), (ravi, _)] = &phones(&bank, &driver, ["Asha", "Ravi"]);
+    let [(asha, _), (ravi, _)] = &enrol_phones(&bank, &driver, ["Asha", "Ravi"]);
     open_groups(asha);
-    let link = begin(asha);
+    let link = create_group(asha);
     asha.write("input[name=guest]", "<i>रवि</i>\u{e007}").unwrap();
     asha.sees("No account: settles in cash").unwrap();
     asha.press("To the bills").unwrap();
@@ -401,7 +403,7 @@ fn newcomer_takes_over_a_guest_and_is_charged_once() {
     asha.press("Done").unwrap();
     join(ravi, &link);
     asha.sees("Ravi has joined. Are they one of these friends?").unwrap();
-    keep(asha, "groups-takeover");
+    save_screenshot(asha, "groups-takeover");
     asha.run("window.confirm = () => false").unwrap();
     asha.press("<i>रवि</i>").unwrap();
     asha.run("window.confirm = () => true").unwrap();

@@ -2,7 +2,7 @@
 //! ends its sale in every possible way and both sides press the optional buttons. Every screen must
 //! agree with who ends up with the money. `HUNDI_TILL_SEED` sets the seed.
 
-use super::{ask, copied, keep, keeps_page, paste};
+use super::{copy_codes, paste, request_payment, save_screenshot, wait_until_cached};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
@@ -87,7 +87,7 @@ impl Till<'_> {
         if self.is_online == [false; 2] {
             shop.press("Show them a receipt").unwrap();
             payer.press("Scan their receipt").unwrap();
-            paste(payer, &copied(shop));
+            paste(payer, &copy_codes(shop));
             payer.sees("You can go").unwrap();
             self.check_screens(step);
             shop.press("Done").unwrap();
@@ -103,11 +103,11 @@ impl Till<'_> {
         }
     }
 
-    fn sell(&mut self, rupees: u64, action: ShopAction, dice: [u8; 32]) {
+    fn sell(&mut self, rupees: u64, action: ShopAction, random: [u8; 32]) {
         let ([shop_online, payer_online], shop, payer) = (self.is_online, &self.shop, &self.payer);
         let step = format!("₹{rupees}, online {:?}, {action:?}", self.is_online);
-        ask(shop, &rupees.to_string(), "tea", &self.bank.dir().join("code.png"));
-        if dice[1].is_multiple_of(3) {
+        request_payment(shop, &rupees.to_string(), "tea", &self.bank.dir().join("code.png"));
+        if random[1].is_multiple_of(3) {
             self.scan_sale(rupees);
             payer.press("Not now").unwrap();
             assert!(shows(shop, ".code"), "{step}: a sale ended without a payment");
@@ -128,14 +128,14 @@ impl Till<'_> {
                 .unwrap();
             wait_for(payer, ".code");
             assert!(!shows(payer, ".journey, .green") && !shows(shop, ".got"), "{step}");
-            keep(payer, &format!("handover-{shop_online}-{payer_online}"));
+            save_screenshot(payer, &format!("handover-{shop_online}-{payer_online}"));
         }
         self.check_screens(&step);
         match action {
             _ if shop_online && payer_online => {}
             ShopAction::Scan => {
                 shop.press("Scan their screen").unwrap();
-                paste(shop, self.old_proof.insert(copied(payer)));
+                paste(shop, self.old_proof.insert(copy_codes(payer)));
             }
             ShopAction::NextCustomer => {
                 shop.press("Next customer").unwrap();
@@ -152,7 +152,7 @@ impl Till<'_> {
             shop.sees(&format!("₹{rupees} from Asha")).unwrap();
             self.exchange_receipts(&step);
         }
-        match dice[2] % 2 {
+        match random[2] % 2 {
             0 => payer.press("Done").unwrap(),
             _ => drop(payer.run("history.back()").unwrap()),
         }
@@ -163,15 +163,15 @@ impl Till<'_> {
 
     /// Checks that a late payment for an earlier sale is not mistaken for the open sale of the same
     /// amount.
-    fn pay_after_the_shop_has_moved_on(&self, button: &str, warning: &str) {
+    fn pay_after_sale_closed(&self, button: &str, warning: &str) {
         let picture = self.bank.dir().join("code.png");
-        ask(&self.shop, "30", "tea", &picture);
+        request_payment(&self.shop, "30", "tea", &picture);
         self.scan_sale(30);
         self.shop.press(button).unwrap();
-        ask(&self.shop, "30", "tea", &picture);
+        request_payment(&self.shop, "30", "tea", &picture);
         self.payer.press("Pay ₹30").unwrap();
         self.shop.sees(warning).unwrap();
-        keep(&self.shop, &format!("handover-late-{button}"));
+        save_screenshot(&self.shop, &format!("handover-late-{button}"));
         self.shop.press("Next customer").unwrap();
         self.payer.press("Done").unwrap();
     }
@@ -184,7 +184,7 @@ impl Till<'_> {
             self.shop
                 .sees(&format!("Asha has paid ₹{rupees} for a sale that you cancelled"))
                 .unwrap();
-            keep(&self.shop, "handover-cancelled");
+            save_screenshot(&self.shop, "handover-cancelled");
             if gives_back {
                 self.shop.press("Give it back").unwrap();
                 self.shop.press(&format!("Give ₹{rupees} back")).unwrap();
@@ -206,7 +206,7 @@ impl Till<'_> {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn screens_agree_with_the_money_in_every_link_state() {
+fn screens_match_settlement_in_every_link_state() {
     let seed = std::env::var("HUNDI_TILL_SEED").unwrap_or_default();
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
@@ -215,10 +215,10 @@ fn screens_agree_with_the_money_in_every_link_state() {
         crate::set_midday_zone(&phone);
         bank.invite(&phone, ["Ravi", "Asha"][at]).unwrap();
         bank.join(&phone, |_| ()).unwrap();
-        keeps_page(&phone);
+        wait_until_cached(&phone);
         phone
     });
-    super::mostly_pays(&payer);
+    super::use_payer_home(&payer);
     let mut till = Till { bank, shop, payer, is_online: [true; 2], promised: 0, old_proof: None };
     let set_links = |till: &mut Till<'_>, is_online: [bool; 2]| {
         till.is_online = is_online;
@@ -231,18 +231,18 @@ fn screens_agree_with_the_money_in_every_link_state() {
     let mut gives_back = blake3::hash(seed.as_bytes()).as_bytes()[0].is_multiple_of(2);
     for links in [[false, true], [true, false], [false, false], [true, true]] {
         set_links(&mut till, links);
-        let dice =
+        let seeded_bytes =
             |about: &str| *blake3::hash(format!("{seed}{links:?}{about}").as_bytes()).as_bytes();
         let mut actions =
             [ShopAction::Scan, ShopAction::NextCustomer, ShopAction::Cancel, ShopAction::Back];
-        actions.sort_by_key(|it| dice(&format!("{it:?}")));
-        let (mut cancelled, large) = (None, usize::from(dice("large")[0]) % actions.len());
+        actions.sort_by_key(|it| seeded_bytes(&format!("{it:?}")));
+        let (mut cancelled, large) = (None, usize::from(seeded_bytes("large")[0]) % actions.len());
         for (at, action) in actions.into_iter().enumerate() {
             rupees += 1;
             // When the payer is online, one sale exceeds the offline cap per payment, and so is
             // paid from the account.
             let price = if links[1] && at == large { rupees + 600 } else { rupees };
-            till.sell(price, action, dice(&at.to_string()));
+            till.sell(price, action, seeded_bytes(&at.to_string()));
             cancelled =
                 cancelled.or((action == ShopAction::Cancel && links != [true; 2]).then_some(price));
         }
@@ -253,6 +253,6 @@ fn screens_agree_with_the_money_in_every_link_state() {
     let total = till.promised;
     let is_shown = || Ok(till.shop.text()?.replace(',', "").contains(&format!("today ₹{total}")));
     till.shop.until(is_shown, "the day's takings").unwrap();
-    till.pay_after_the_shop_has_moved_on("Next customer", "For an earlier sale, not this one");
-    till.pay_after_the_shop_has_moved_on("Cancel", "For a sale that you cancelled");
+    till.pay_after_sale_closed("Next customer", "For an earlier sale, not this one");
+    till.pay_after_sale_closed("Cancel", "For a sale that you cancelled");
 }

@@ -1,16 +1,16 @@
 //! Wallet scenarios: a multi-part payment, the daily summary, money requests, the passkey lock,
 //! logging in a laptop, and the install prompt on iOS.
 
-use super::{ask, copied, keep, keeps_page, paste, pay};
-use crate::accessible::Judge;
-use crate::clerks::follow;
+use super::{copy_codes, paste, pay, request_payment, save_screenshot, wait_until_cached};
+use crate::accessible::AxeChecker;
+use crate::clerks::click_link;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::camera::film;
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
 /// Enrols a customer who has ₹50: two offline grants of ₹20, and ₹10 in the account.
-fn with_50<'d>(bank: &Counter, driver: &'d Driver, name: &str) -> Window<'d> {
+fn enrol_with_50_rupees<'d>(bank: &Counter, driver: &'d Driver, name: &str) -> Window<'d> {
     let invitation = json!({ "name": name, "limit_minor": 4_000, "fund_minor": 5_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
     let phone = driver.open(PHONE, false).unwrap();
@@ -21,7 +21,7 @@ fn with_50<'d>(bank: &Counter, driver: &'d Driver, name: &str) -> Window<'d> {
 }
 
 /// Presses a share button, and returns the MIME type and width of the shared image.
-fn shared(phone: &Window<'_>, button: &str) -> Value {
+fn share_image(phone: &Window<'_>, button: &str) -> Value {
     let take = "window.shared = null; navigator.canShare = () => true;
         navigator.share = async ({ files: [file] }) => { window.shared = [file.type, (await createImageBitmap(file)).width]; }";
     phone.run(take).unwrap();
@@ -37,22 +37,22 @@ fn reload(phone: &Window<'_>) {
 /// Both wallets are reloaded between steps, to check that their state persists.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
+fn multi_part_offline_payment_is_partly_refunded() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     crate::set_midday_zone(&ravi);
-    let asha = with_50(&bank, &driver, "Asha");
-    [&ravi, &asha].into_iter().for_each(keeps_page);
+    let asha = enrol_with_50_rupees(&bank, &driver, "Asha");
+    [&ravi, &asha].into_iter().for_each(wait_until_cached);
     bank.close().unwrap();
     asha.sees("No network. Last known balance ₹50 offline ₹40").unwrap();
     let code = bank.dir().join("code.png");
-    ask(&ravi, "30", "rice", &code);
+    request_payment(&ravi, "30", "rice", &code);
     reload(&ravi);
     ravi.sees("No network: when they have paid, scan their screen").unwrap();
     pay(&asha, &code, "Pay ₹30");
     asha.sees("Sent. Do not pay again").unwrap();
     reload(&asha);
-    let codes = copied(&asha);
+    let codes = copy_codes(&asha);
     // The first QR code alone holds only part of the payment, so it is not accepted yet.
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, codes.lines().next().unwrap());
@@ -62,15 +62,15 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     paste(&ravi, &codes);
     ravi.sees("₹30 from Asha").unwrap();
     ravi.press("Show them a receipt").unwrap();
-    let receipt = copied(&ravi);
+    let receipt = copy_codes(&ravi);
     asha.press("Done").unwrap();
     asha.sees("₹30 sent to Ravi's Tea").unwrap();
     asha.press("Show again").unwrap();
     asha.press("Scan their receipt").unwrap();
     paste(&asha, &receipt);
     asha.sees("Accepted by Ravi's Tea").unwrap();
-    keep(&asha, "accepted");
-    assert_eq!(shared(&asha, "Share a receipt"), json!(["image/png", 720]));
+    save_screenshot(&asha, "accepted");
+    assert_eq!(share_image(&asha, "Share a receipt"), json!(["image/png", 720]));
     asha.press("Done").unwrap();
     asha.sees("balance ₹20 offline ₹10").unwrap();
 
@@ -87,8 +87,8 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     ravi.press("Done").unwrap();
     ravi.press("today ₹5").unwrap();
     ravi.sees("Sales: 1 · Returned: 1").unwrap();
-    keep(&ravi, "evening");
-    assert_eq!(shared(&ravi, "Share the day"), json!(["image/png", 720]));
+    save_screenshot(&ravi, "evening");
+    assert_eq!(share_image(&ravi, "Share the day"), json!(["image/png", 720]));
     asha.sees("You have ₹45").unwrap();
     for phone in [&ravi, &asha] {
         phone.press("All payments").unwrap();
@@ -98,7 +98,7 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
 }
 
 /// Sends a money request from this phone's owner to `account`, through the customer API.
-fn asks_for(phone: &Window<'_>, account: &Value, minor: u64) {
+fn request_money(phone: &Window<'_>, account: &Value, minor: u64) {
     let order = json!({ "from": account, "amount_minor": minor, "memo": "bus" });
     let script = format!(
         "return import('/page/online.js').then((it) => it.atCounter('/v1/requests', {order}, 'ask-{minor}'))"
@@ -108,22 +108,22 @@ fn asks_for(phone: &Window<'_>, account: &Value, minor: u64) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_friend_asks_and_hears_that_it_was_paid() {
+fn money_request_is_declined_paid_and_refunded() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi", false).unwrap();
     crate::set_midday_zone(&ravi);
-    let asha = with_50(&bank, &driver, "Asha");
+    let asha = enrol_with_50_rupees(&bank, &driver, "Asha");
     let own = "return import('/page/device.js').then((it) => it.ask('/v1/account', {}))";
     let account = asha.run(own).unwrap()["account"].clone();
-    asks_for(&ravi, &account, 9_900);
+    request_money(&ravi, &account, 9_900);
     asha.sees("Ravi asks for ₹99").unwrap();
     asha.press("No").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("asks for")), "no card").unwrap();
 
     // Request more than the account holds outside the offline limit.
-    asks_for(&ravi, &account, 4_500);
+    request_money(&ravi, &account, 4_500);
     asha.sees("Ravi asks for ₹45").unwrap();
-    keep(&asha, "asked");
+    save_screenshot(&asha, "asked");
     asha.run("document.querySelector('.card .do').click()").unwrap();
     asha.press("Pay ₹45").unwrap();
     asha.sees("●●●").unwrap();
@@ -143,7 +143,7 @@ fn a_friend_asks_and_hears_that_it_was_paid() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let_in() {
+fn lock_guards_large_payments_and_laptop_login() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // WebAuthn needs a host name, not an IP address.
     let address = format!("http://localhost:{}", bank.people().unwrap().port());
@@ -163,7 +163,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     asha.press("Set the lock").unwrap();
     asha.sees("Your money").unwrap();
     asha.press("Back").unwrap();
-    let finger = |is_owners: bool| {
+    let set_unlock_result = |is_owners: bool| {
         let get = "delete navigator.credentials.get";
         let refuse = "navigator.credentials.get = () => Promise.reject(new DOMException('', 'NotAllowedError'))";
         asha.run(if is_owners { get } else { refuse }).unwrap();
@@ -171,7 +171,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
 
     let laptop = driver.open((1280, 800), false).unwrap();
     laptop.go(&format!("{address}/counter")).unwrap();
-    follow(&laptop, "Log in with your wallet");
+    click_link(&laptop, "Log in with your wallet");
     let code = bank.dir().join("code.png");
     laptop.picture(Some(".login-code"), &code).unwrap();
     // A login QR code in an image file is refused, because anybody could have sent it.
@@ -186,15 +186,15 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
         Object.assign(canvas, { fillStyle: 'black' }).fill(new Path2D(picture.firstChild.getAttribute('d')));
         return import('/page/scan.js').then((it) => it.loadDecoder()).then((it) => it.decodePixels(canvas.getImageData(0, 0, 400, 400)))";
     film(&seen, &[laptop.run(read).unwrap().as_str().unwrap()]).unwrap();
-    finger(false);
+    set_unlock_result(false);
     asha.press("Pay somebody").unwrap();
     asha.press("It is mine").unwrap();
     asha.sees("The lock did not open").unwrap();
-    keep(&asha, "laptop");
-    let judge = Judge::new();
-    judge.look(&laptop, "the code of a login");
-    judge.look(&asha, "logging a laptop in");
-    finger(true);
+    save_screenshot(&asha, "laptop");
+    let axe = AxeChecker::new();
+    axe.assert_accessible(&laptop, "the code of a login");
+    axe.assert_accessible(&asha, "logging a laptop in");
+    set_unlock_result(true);
     asha.press("It is mine").unwrap();
     asha.press("Done").unwrap();
     laptop.sees("You can pay online").unwrap();
@@ -216,16 +216,16 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     assert_eq!(asha.run("return localStorage.getItem('counter.token')").unwrap(), Value::Null);
 
     bank.close().unwrap();
-    finger(false);
-    ask(&ravi, "100.01", "rice", &code);
+    set_unlock_result(false);
+    request_payment(&ravi, "100.01", "rice", &code);
     pay(&asha, &code, "Pay ₹100.01");
     asha.sees("The lock did not open").unwrap();
-    finger(true);
+    set_unlock_result(true);
     asha.press("Pay ₹100.01").unwrap();
     asha.press("Done").unwrap();
     ravi.press("Cancel").unwrap();
-    finger(false);
-    ask(&ravi, "100", "rice", &code);
+    set_unlock_result(false);
+    request_payment(&ravi, "100", "rice", &code);
     pay(&asha, &code, "This is another purchase");
     asha.press("Pay ₹100").unwrap();
     asha.sees("Sent. Do not pay again").unwrap();
@@ -235,7 +235,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
 /// privileged kind of token.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn no_code_logs_in_by_a_token_of_another_kind() {
+fn login_code_cannot_create_other_token_kind() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
     for (token, status) in [("owner-chosen", 401), ("scanned-chosen", 200)] {
@@ -258,5 +258,5 @@ fn no_code_logs_in_by_a_token_of_another_kind() {
     iphone.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": source })).unwrap();
     bank.invite(&iphone, "Meera").unwrap();
     iphone.sees("First put this page on your home screen").unwrap();
-    keep(&iphone, "iphone-dark");
+    save_screenshot(&iphone, "iphone-dark");
 }

@@ -1,7 +1,7 @@
 //! Tests the wallet's navigation: the home screen, the Back button, accidental taps and repeat
 //! payments. Also covers local currency formats, voucher migration and group members.
 
-use super::{keep, mostly_pays, paste};
+use super::{paste, save_screenshot, use_payer_home};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
@@ -20,10 +20,10 @@ fn button_places(phone: &Window<'_>) -> Value {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn payer_keeps_their_place_and_pays_again_offline() {
+fn payer_keeps_navigation_state_and_pays_again_offline() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi's Tea", "Asha"].map(|it| bank.welcome(&driver, it, false).unwrap());
-    mostly_pays(&asha);
+    use_payer_home(&asha);
     let places = button_places(&asha);
 
     // An amount typed on the keypad survives the scan. The Pay button ignores taps when it first
@@ -38,7 +38,7 @@ fn payer_keeps_their_place_and_pays_again_offline() {
     asha.run(watch).unwrap();
     paste(&asha, &wall_code(&ravi));
     asha.write("input[name=note]", "milk").unwrap();
-    keep(&asha, "wall-note");
+    save_screenshot(&asha, "wall-note");
     asha.press("Pay ₹40").unwrap();
     assert_eq!(asha.run("return window.atFirst").unwrap(), "none");
     ravi.sees("from Asha").unwrap();
@@ -46,15 +46,15 @@ fn payer_keeps_their_place_and_pays_again_offline() {
     asha.run("history.back()").unwrap();
     asha.sees("₹4,960").unwrap();
     assert_eq!(button_places(&asha), places);
-    keep(&asha, "payer-home");
+    save_screenshot(&asha, "payer-home");
 
     asha.press("All payments").unwrap();
     asha.write("input[type=search]", "milk").unwrap();
     asha.press("Ravi's Tea").unwrap();
-    keep(&asha, "receipt");
+    save_screenshot(&asha, "receipt");
     asha.press("Report a problem").unwrap();
     asha.write("textarea", "The milk was sour").unwrap();
-    keep(&asha, "report");
+    save_screenshot(&asha, "report");
     asha.press("Send to my bank").unwrap();
     asha.sees("Your bank has your report").unwrap();
     let calls: Value = bank.client().get("/v1/calls").unwrap();
@@ -75,12 +75,12 @@ fn payer_keeps_their_place_and_pays_again_offline() {
     asha.press("Done").unwrap();
     asha.sees("Last known balance ₹4,935").unwrap();
     assert_eq!(button_places(&asha), places);
-    keep(&asha, "payer-home-offline");
+    save_screenshot(&asha, "payer-home-offline");
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn nigerian_joins_with_a_lock_and_reads_naira() {
+fn naira_wallet_joins_with_lock_and_formats_amounts() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let invitation = json!({ "name": "Ngozi", "currency": "NGN", "limit_minor": 10_000, "fund_minor": 25_000_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
@@ -110,7 +110,7 @@ fn nigerian_joins_with_a_lock_and_reads_naira() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn vouchers_of_an_earlier_release_are_moved_and_encrypted() {
+fn legacy_vouchers_are_migrated_and_encrypted() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
     let sheets = json!([{ "sheet": "1", "vouchers": [{ "code": "VOUCHER:SECRET" }] }]);
@@ -128,7 +128,7 @@ fn vouchers_of_an_earlier_release_are_moved_and_encrypted() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn group_takes_a_guest_a_late_joiner_and_a_refund() {
+fn group_handles_guest_late_joiner_and_refund() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, bilal] = ["Asha", "Bilal"].map(|it| bank.welcome(&driver, it, false).unwrap());
     let press_all = |buttons: &[&str]| buttons.iter().for_each(|it| asha.press(it).unwrap());
@@ -150,23 +150,23 @@ fn group_takes_a_guest_a_late_joiner_and_a_refund() {
     asha.write("[name=guest]", "Dadi").unwrap();
     asha.press("Add").unwrap();
     asha.sees("No account: settles in cash").unwrap();
-    keep(&asha, "group-guest");
+    save_screenshot(&asha, "group-guest");
     press_all(&["To the bills", "Include"]);
     asha.sees("₹450").unwrap();
     bilal.press("Pay somebody").unwrap();
     paste(&bilal, asha.run("return window.copied").unwrap().as_str().unwrap());
     bilal.press("Join").unwrap();
     asha.sees("Bilal has joined. Are they one of these friends?").unwrap();
-    keep(&asha, "group-late");
+    save_screenshot(&asha, "group-late");
     asha.press("No, somebody else").unwrap();
     asha.sees("Bilal joined later").unwrap();
     press_all(&["Include", "Money that came back"]);
     asha.write("[name=title]", "Deposit").unwrap();
     asha.write("[name=sum]", "300").unwrap();
-    keep(&asha, "group-refund");
+    save_screenshot(&asha, "group-refund");
     asha.press("Record").unwrap();
     bilal.sees("You owe\n₹200").unwrap();
-    keep(&bilal, "group-refunded");
+    save_screenshot(&bilal, "group-refunded");
     bilal.press("Changes").unwrap();
     bilal.sees("Asha added Dadi").unwrap();
 }

@@ -2,7 +2,7 @@
 //! so the page subscribes at a mock, and DevTools delivers the bank's decrypted message to the
 //! service worker.
 
-use super::{keep, keeps_page};
+use super::{save_screenshot, wait_until_cached};
 use crate::receiver::Receiver;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
@@ -11,7 +11,7 @@ use web_push_native::p256::SecretKey;
 
 /// Script that mocks `PushManager.subscribe` with a Web Crypto key pair, and returns the private
 /// key.
-const STAND_IN: &str = "
+const MOCK_SUBSCRIPTION: &str = "
     const text = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll('+', '-').replaceAll('/', '_');
     return crypto.subtle.generateKey({ name: 'ECDH', namedCurve: 'P-256' }, true, ['deriveBits']).then(async (pair) => {
         const keys = { p256dh: text(await crypto.subtle.exportKey('raw', pair.publicKey)), auth: text(new Uint8Array(16)) };
@@ -27,13 +27,14 @@ fn settings(phone: &Window<'_>) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
+fn push_notification_is_shown_while_wallet_is_closed() {
     let (mut bank, driver, service) =
         (Counter::open().unwrap(), Driver::start().unwrap().full(), Receiver::start());
     bank.set("customer_webhook_networks = [\"127.0.0.1/32\"]").unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
-    keeps_page(&ravi);
-    let secret = ravi.run(&STAND_IN.replace("ENDPOINT", &json!(service.url).to_string())).unwrap();
+    wait_until_cached(&ravi);
+    let secret =
+        ravi.run(&MOCK_SUBSCRIPTION.replace("ENDPOINT", &json!(service.url).to_string())).unwrap();
     let secret =
         data_encoding::BASE64URL_NOPAD.decode(secret.as_str().unwrap().as_bytes()).unwrap();
     ravi.answers("notifications", false).unwrap();
@@ -41,7 +42,7 @@ fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
     settings(&ravi);
     ravi.press("Switch on").unwrap();
     ravi.sees("Your browser has not allowed it").unwrap();
-    keep(&ravi, "notify");
+    save_screenshot(&ravi, "notify");
     ravi.answers("notifications", true).unwrap();
     ravi.press("Switch on").unwrap();
     settings(&ravi);
@@ -55,7 +56,7 @@ fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
         format!("/v1/accounts/{}/fund", accounts["accounts"][0]["account"].as_str().unwrap());
     let _funded: Value = bank.client().post(&fund, &json!({ "amount_minor": 12_345_650 })).unwrap();
     let opened = web_push_native::decrypt(
-        service.next().take(),
+        service.next().acknowledge(),
         &SecretKey::from_slice(&secret).unwrap(),
         &[0; 16].into(),
     );

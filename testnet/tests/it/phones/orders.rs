@@ -1,6 +1,6 @@
 //! Paying orders with the wallet.
 
-use super::{PHONE, copied, keeps_page, paste};
+use super::{PHONE, copy_codes, paste, wait_until_cached};
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::counter::Counter;
 use hundi_testnet::harness::road::Road;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn an_order_is_paid_from_its_checkout_by_its_code_and_offline() {
+fn orders_are_paid_by_checkout_qr_and_offline() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let road = Road::new(bank.people().unwrap()).unwrap();
@@ -42,13 +42,13 @@ fn an_order_is_paid_from_its_checkout_by_its_code_and_offline() {
     asha.sees("Set aside for the shop").unwrap();
     asha.press("Done").unwrap();
 
-    keeps_page(&asha);
+    wait_until_cached(&asha);
     road.close();
     scan(&orders[2], "Pay ₹14");
     asha.sees("checkout page scan this").unwrap();
     shop.press("Pay somebody").unwrap();
     shop.sees("To a number").unwrap();
-    paste(&shop, &copied(&asha));
+    paste(&shop, &copy_codes(&asha));
     shop.sees("The bank has paid").unwrap();
     road.reopen();
 

@@ -1,7 +1,7 @@
 //! Tests the wallet's screens at an offline shop. The full matrix of payment methods is in
 //! `app/till.rs`.
 
-use super::{ask, copied, keeps_page, paste, pay};
+use super::{copy_codes, paste, pay, request_payment, wait_until_cached};
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::harness::road::Road;
@@ -9,26 +9,26 @@ use serde_json::json;
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn an_offline_shop_counts_a_payment_from_the_account_once() {
+fn offline_shop_counts_online_payment_once() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
     let [ravi, asha] = [0, 1].map(|at| {
         let phone = driver.open_by(PHONE, &roads[at]).unwrap();
         bank.invite(&phone, ["Ravi's Tea", "Asha"][at]).unwrap();
         bank.join(&phone, |_| ()).unwrap();
-        keeps_page(&phone);
+        wait_until_cached(&phone);
         phone
     });
     roads[0].close();
     ravi.sees("No network").unwrap();
     let picture = bank.dir().join("code.png");
-    ask(&ravi, "800", "rice", &picture);
+    request_payment(&ravi, "800", "rice", &picture);
     pay(&asha, &picture, "Pay ₹800 from your account");
     let is_stored = || Ok(asha.run("return 'receipts' in localStorage")? == true);
     asha.until(is_stored, "a stored receipt").unwrap();
     roads[1].close();
     asha.sees("Their phone is offline").unwrap();
-    let receipt = copied(&asha);
+    let receipt = copy_codes(&asha);
     asha.picture(Some(".code"), &picture).unwrap();
     ravi.press("Scan their screen").unwrap();
     ravi.write("input[type=file]", picture.to_str().unwrap()).unwrap();
@@ -36,7 +36,7 @@ fn an_offline_shop_counts_a_payment_from_the_account_once() {
 
     ravi.reload().unwrap();
     ravi.sees("today ₹800").unwrap();
-    ask(&ravi, "800", "rice", &picture);
+    request_payment(&ravi, "800", "rice", &picture);
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &receipt);
     ravi.sees("Nothing new was paid").unwrap();

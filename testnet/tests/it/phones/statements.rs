@@ -1,23 +1,23 @@
 //! The statement screens of a customer who has only a wallet.
 
-use super::keep;
-use crate::accessible::Judge;
+use super::save_screenshot;
+use crate::accessible::AxeChecker;
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::counter::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn a_line_is_tagged_and_downloaded() {
+fn tagged_statement_line_is_exported() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let phone = bank.welcome(&driver, "Asha", false).unwrap();
     phone.press("You have").unwrap();
     phone.press("Statements").unwrap();
     phone.press("Cash at the bank").unwrap();
     phone.write("[name=tags]", "Savings").unwrap();
-    Judge::new().look(&phone, "statements");
+    AxeChecker::new().assert_accessible(&phone, "statements");
     phone.press("Save").unwrap();
     phone.sees("Spending by tag").unwrap();
-    keep(&phone, "statements");
+    save_screenshot(&phone, "statements");
     let capture = "HTMLAnchorElement.prototype.click = () => {}; \
                    URL.createObjectURL = (blob) => { blob.text().then((text) => { window.saved = text; }); }";
     phone.run(capture).unwrap();

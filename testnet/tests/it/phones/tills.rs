@@ -1,14 +1,14 @@
 //! Two phones of one shop, and the merchant view that shows both.
 
-use super::{ask, keep, pay};
-use crate::clerks::follow;
+use super::{pay, request_payment, save_screenshot};
+use crate::clerks::click_link;
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn each_phone_shows_its_own_total_and_the_merchant_view_shows_all() {
+fn merchant_view_sums_per_till_totals() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     bank.set(&format!("time_zone = {:?}", crate::midday_zone())).unwrap();
     let front = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -23,7 +23,7 @@ fn each_phone_shows_its_own_total_and_the_merchant_view_shows_all() {
         (bank.welcome(&driver, "Asha", false).unwrap(), bank.dir().join("code.png"));
     for (till, sum) in [(&front, "70"), (&back, "800")] {
         crate::set_midday_zone(till);
-        ask(till, sum, "tea", &picture);
+        request_payment(till, sum, "tea", &picture);
         pay(&asha, &picture, &format!("Pay ₹{sum}"));
         till.press("Next customer").unwrap();
         asha.press("Done").unwrap();
@@ -31,16 +31,16 @@ fn each_phone_shows_its_own_total_and_the_merchant_view_shows_all() {
     back.sees("this till ₹800").unwrap();
     front.press("this till ₹70").unwrap();
     front.sees("₹870").unwrap();
-    keep(&back, "till-home");
-    keep(&front, "till-day");
+    save_screenshot(&back, "till-home");
+    save_screenshot(&front, "till-day");
 
     front.press("Tills and orders").unwrap();
     front.sees("Today so far").unwrap();
     let totals =
         "return [...document.querySelectorAll('.big, .tills .sum')].map(it => it.textContent)";
     assert_eq!(front.run(totals).unwrap(), json!(["₹870", "₹800", "₹70"]));
-    follow(&front, "Links");
-    follow(&front, "New payment link");
+    click_link(&front, "Links");
+    click_link(&front, "New payment link");
     front.write("#description", "<b>Chai</b>").unwrap();
     front.press("Create link").unwrap();
     front.sees("<b>Chai</b>").unwrap();

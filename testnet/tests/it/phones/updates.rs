@@ -4,7 +4,7 @@
 //! No test loads a page while one service worker is replacing another: under WebDriver, Chromium
 //! may never finish such a load.
 
-use super::{edit_page_file, keeps_page};
+use super::{edit_page_file, wait_until_cached};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
 use hundi_testnet::town::paths;
@@ -12,7 +12,7 @@ use hundi_testnet::town::world::copy_dir;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-const WAITS: &str =
+const HAS_WAITING_WORKER: &str =
     "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it.waiting))";
 /// How long to wait for the old service worker to exit before stopping it by force.
 const IDLE: Duration = Duration::from_secs(5);
@@ -20,23 +20,23 @@ const IDLE: Duration = Duration::from_secs(5);
 /// Deploys a wallet version whose button reads "Pay someone", and waits until the phone has
 /// downloaded it.
 fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
-    keeps_page(phone);
+    wait_until_cached(phone);
     let page = bank.dir().join("next");
     copy_dir(&paths::page().unwrap(), &page).unwrap();
     edit_page_file(&page.join("words/en.json"), |it| it.replace("Pay somebody", "Pay someone"));
     bank.serve(&page).unwrap();
     let found = "return navigator.serviceWorker.getRegistration().then((it) => it.update()).then(() => true, () => false)";
     phone.until(|| Ok(phone.run(found)? == true), "the page's next version").unwrap();
-    phone.until(|| Ok(phone.run(WAITS)? == true), "a version that waits").unwrap();
+    phone.until(|| Ok(phone.run(HAS_WAITING_WORKER)? == true), "a version that waits").unwrap();
     assert!(phone.text().unwrap().contains("Pay somebody"), "it changes under somebody's hands");
 }
 
 /// Waits until the new service worker is active. A badly timed request keeps the old one running,
 /// and under WebDriver the browser never stops an idle worker, so this stops it after `IDLE`.
-fn handed_over(phone: &Window<'_>) {
+fn wait_for_activation(phone: &Window<'_>) {
     let mut since = Instant::now();
     let is_done = || {
-        let waits = phone.run(WAITS).ok().and_then(|it| it.as_bool());
+        let waits = phone.run(HAS_WAITING_WORKER).ok().and_then(|it| it.as_bool());
         if waits == Some(true) && since.elapsed() > IDLE {
             phone.command("ServiceWorker.enable", &json!({}))?;
             phone.command("ServiceWorker.stopAllWorkers", &json!({}))?;
@@ -49,20 +49,20 @@ fn handed_over(phone: &Window<'_>) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_new_page_begins_with_the_next_start() {
+fn update_activates_on_next_load() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     fetch_next(&mut bank, &ravi);
     ravi.run("document.body.replaceChildren(); location.reload()").unwrap();
     ravi.sees("₹1,000 until").unwrap();
-    handed_over(&ravi);
+    wait_for_activation(&ravi);
     ravi.sees("Pay someone").unwrap();
     ravi.sees("₹1,000 until").unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_new_page_takes_no_scanned_link_off_the_screen() {
+fn update_keeps_scanned_link_on_screen() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     fetch_next(&mut bank, &ravi);
@@ -73,17 +73,17 @@ fn a_new_page_takes_no_scanned_link_off_the_screen() {
         navigator.serviceWorker.oncontrollerchange = () => { window.stays = !window.isLeft; };
         return navigator.serviceWorker.getRegistration().then((it) => it.waiting.postMessage('begin'))";
     ravi.run(begin).unwrap();
-    handed_over(&ravi);
+    wait_for_activation(&ravi);
     ravi.until(|| Ok(ravi.run("return window.stays")? == true), "a page that stays").unwrap();
     ravi.sees("This is not a request for money").unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn a_rolling_upgrade_never_caches_two_versions() {
+fn rolling_upgrade_never_caches_mixed_versions() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
-    keeps_page(&ravi);
+    wait_until_cached(&ravi);
     // Simulate a service worker and wallet files that come from gateways of different versions.
     let page = bank.dir().join("mixed");
     copy_dir(&paths::page().unwrap(), &page).unwrap();

@@ -2,8 +2,8 @@
 //! pair to that of the phones and the bank, and the browsers treat the bank's site as public. Needs
 //! root and `ip`, like the mDNS test.
 
-use super::{ask, keep, keeps_page, pay};
-use crate::accessible::Judge;
+use super::{pay, request_payment, save_screenshot, wait_until_cached};
+use crate::accessible::AxeChecker;
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
@@ -23,7 +23,7 @@ use std::process::Command;
 pub(super) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
 
 /// Two linked network namespaces, one for phones and one for village hubs. Deleted on drop.
-pub(super) struct Street([String; 2]);
+pub(super) struct Namespaces([String; 2]);
 
 fn ip(arguments: &str) -> String {
     let output = Command::new("ip").args(arguments.split_whitespace()).output().unwrap();
@@ -32,9 +32,9 @@ fn ip(arguments: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-impl Street {
+impl Namespaces {
     /// Creates the namespaces, and runs the test closure in the phones' namespace.
-    pub(super) fn play(test: &str, play: impl FnOnce(&Self) + Send) {
+    pub(super) fn run(test: &str, play: impl FnOnce(&Self) + Send) {
         let street = Self([0, 1].map(|side| format!("hundi-{test}-{}-{side}", std::process::id())));
         let [phones, boxes] = &street.0;
         for name in &street.0 {
@@ -53,12 +53,12 @@ impl Street {
         }
         let is_up = |name| ip(&format!("-n {name} link show eth0")).contains("state UP");
         until("the cable is plugged in", || street.0.iter().all(is_up));
-        street.on(0, || play(&street));
+        street.run_in(0, || play(&street));
     }
 
     /// Runs `work` on a new thread in namespace `side`. Processes and threads that it starts stay
     /// in that namespace.
-    fn on<T: Send>(&self, side: usize, work: impl FnOnce() -> T + Send) -> T {
+    fn run_in<T: Send>(&self, side: usize, work: impl FnOnce() -> T + Send) -> T {
         let namespace = File::open(format!("/run/netns/{}", self.0[side])).unwrap();
         let there = || {
             move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network)).unwrap();
@@ -68,11 +68,11 @@ impl Street {
     }
 
     pub(super) fn at_box<T: Send>(&self, work: impl FnOnce() -> anyhow::Result<T> + Send) -> T {
-        self.on(1, work).unwrap()
+        self.run_in(1, work).unwrap()
     }
 }
 
-impl Drop for Street {
+impl Drop for Namespaces {
     fn drop(&mut self) {
         for name in &self.0 {
             let _gone = Command::new("ip").args(["netns", "delete", name]).output();
@@ -80,17 +80,17 @@ impl Drop for Street {
     }
 }
 
-fn at_the_box(phone: &Window<'_>) {
+fn open_box_screen(phone: &Window<'_>) {
     phone.run("document.querySelector('.purse').click()").unwrap();
     phone.press("Village box").unwrap();
 }
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe, netns"]
-fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
-    Street::play("box", |street| {
-        let (bank, driver, judge) =
-            (Counter::open().unwrap(), Driver::alone().unwrap(), Judge::new());
+fn phones_pay_through_hub_and_courier_returns_outcomes() {
+    Namespaces::run("box", |street| {
+        let (bank, driver, axe) =
+            (Counter::open().unwrap(), Driver::alone().unwrap(), AxeChecker::new());
         let listen = "127.0.0.1:4001";
         let mut home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &["--listen", listen]));
         let roads = [0, 1, 2].map(|_| Road::new(bank.people().unwrap()).unwrap());
@@ -98,13 +98,13 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
             let phone = driver.open_by(PHONE, &roads[at]).unwrap();
             bank.invite(&phone, ["Ravi's Tea", "Asha", "Meena"][at]).unwrap();
             bank.join(&phone, |_| ()).unwrap();
-            keeps_page(&phone);
+            wait_until_cached(&phone);
             phone
         });
-        let seen = |phone: &Window<'_>, text: &str, name: &str| {
+        let check_screen = |phone: &Window<'_>, text: &str, name: &str| {
             phone.sees(text).unwrap();
-            keep(phone, name);
-            judge.look(phone, name);
+            save_screenshot(phone, name);
+            axe.assert_accessible(phone, name);
         };
 
         // Meena's wallet learns of the hub from her bank.
@@ -114,7 +114,7 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         let gateway = Binaries::find().unwrap().gateway;
         let _set: Value = run_json(&gateway, &bank.dir().join("bank"), &village).unwrap();
         meena.run("location.reload()").unwrap();
-        seen(&meena, "There is a box in the village", "box-offered");
+        check_screen(&meena, "There is a box in the village", "box-offered");
         roads.iter().for_each(Road::close);
 
         // Ravi opens the link on the hub's printed sign, and at first denies the browser's local
@@ -126,21 +126,21 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         assert!(paper.contains("&lt;गाँव&gt;") && paper.matches("<svg").count() == 2);
         let link = paper.split("class=\"link\">").nth(1).unwrap().split('<').next().unwrap();
         ravi.go(link).unwrap();
-        seen(&ravi, "Tap Allow", "box-why");
+        check_screen(&ravi, "Tap Allow", "box-why");
         ravi.answers("local-network", false).unwrap();
         ravi.press("Use the box").unwrap();
-        seen(&ravi, "Your browser may not call the box", "box-refused");
+        check_screen(&ravi, "Your browser may not call the box", "box-refused");
         assert_eq!(street.at_box(|| home.ask(&[]))["phones"], 0);
         [&ravi, &asha, &meena].iter().for_each(|it| it.answers("local-network", true).unwrap());
-        seen(&ravi, "The box is in reach", "box-here");
+        check_screen(&ravi, "The box is in reach", "box-here");
         ravi.sees("until your bank has answered: 10.").unwrap();
         ravi.press("Back").unwrap();
 
         // Asha's wallet learns of the hub from Ravi's QR code. Her payment is delivered as soon as
         // she connects to it.
-        super::mostly_pays(&asha);
+        super::use_payer_home(&asha);
         let code = bank.dir().join("code.png");
-        ask(&ravi, "70", "lunch", &code);
+        request_payment(&ravi, "70", "lunch", &code);
         pay(&asha, &code, "Pay ₹70");
         asha.sees("Do not pay again").unwrap();
         asha.press("Done").unwrap();
@@ -153,8 +153,8 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         ravi.sees("from Asha").unwrap();
         ravi.press("Next customer").unwrap();
         asha.press("Back").unwrap();
-        seen(&asha, "At the box. Last known", "box-home");
-        ask(&asha, "15", "eggs", &code);
+        check_screen(&asha, "At the box. Last known", "box-home");
+        request_payment(&asha, "15", "eggs", &code);
         pay(&ravi, &code, "Pay ₹15");
         asha.sees("from Ravi's Tea").unwrap();
         ravi.sees("You can go").unwrap();
@@ -169,13 +169,13 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         meena.sees("2 payments, taken along at").unwrap();
         home.cut_power().unwrap();
         meena.run("location.reload()").unwrap();
-        seen(&meena, "You carry 2 payments", "box-carries");
+        check_screen(&meena, "You carry 2 payments", "box-carries");
         roads[2].reopen();
         meena.sees("The bank has answered 2 payments").unwrap();
         roads[2].close();
         street.at_box(|| home.power_on());
-        at_the_box(&meena);
-        seen(&meena, "answers brought at", "box-carried");
+        open_box_screen(&meena);
+        check_screen(&meena, "answers brought at", "box-carried");
         asha.sees("The bank has paid").unwrap();
         for phone in [&ravi, &asha] {
             phone.run("location.reload()").unwrap();
@@ -187,7 +187,7 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
 
         // Ravi moves to a second hub, which is linked to the first.
         let other = street.at_box(|| VillageBox::start(&bank, BOXES[1], &["--peers", listen]));
-        at_the_box(&ravi);
+        open_box_screen(&ravi);
         ravi.press("Stop using the box").unwrap();
         ravi.sees("a paper with two codes").unwrap();
         // The link of a replaced hub is rejected, because the key at that address differs.
@@ -200,7 +200,7 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
             ravi.sees(said).unwrap();
         }
         ravi.press("Back").unwrap();
-        ask(&ravi, "9", "chai", &code);
+        request_payment(&ravi, "9", "chai", &code);
         pay(&asha, &code, "Pay ₹9");
         ravi.sees("from Asha").unwrap();
         asha.sees("You can go").unwrap();
@@ -209,8 +209,8 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn sixty_four_phones_pay_each_other_at_one_box() {
-    Street::play("crowd", |street| {
+fn sixty_four_phones_pay_through_one_hub() {
+    Namespaces::run("crowd", |street| {
         let (mut bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
         let page = driver.open_by(PHONE, &Road::new(bank.people().unwrap()).unwrap()).unwrap();
@@ -228,17 +228,17 @@ fn sixty_four_phones_pay_each_other_at_one_box() {
         page.run(&format!("return gather('{}', 'ws://{}:4250')", home.name, BOXES[0])).unwrap();
         bank.close().unwrap();
         assert_eq!(page.run("return trade()").unwrap(), json!(vec![2; 64]));
-        let said = street.at_box(|| home.ask(&[]));
+        let status = street.at_box(|| home.ask(&[]));
         // There may be more than 64 log entries, because some phones also requested their next
         // offline limit.
-        assert!(said["phones"] == 64 && said["entries"].as_u64() >= Some(64), "{said}");
+        assert!(status["phones"] == 64 && status["entries"].as_u64() >= Some(64), "{status}");
     });
 }
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn a_box_answers_only_the_local_network_unless_told_otherwise() {
-    Street::play("callers", |street| {
+fn hub_serves_only_private_addresses_by_default() {
+    Namespaces::run("callers", |street| {
         let answers = |host: &str| {
             let mut stream = TcpStream::connect((host, 4250)).unwrap();
             let mut said = String::new();

@@ -3,10 +3,10 @@
 
 mod till;
 
-use super::village::{BOXES, Street};
-use super::{ask, copied, keep, keeps_page};
-use crate::accessible::Judge;
-use crate::clerks::{clerk, follow};
+use super::village::{BOXES, Namespaces};
+use super::{copy_codes, request_payment, save_screenshot, wait_until_cached};
+use crate::accessible::AxeChecker;
+use crate::clerks::{click_link, log_in_staff};
 use hundi_ledger::money::Amount;
 use hundi_ledger::voucher::Code;
 use hundi_testnet::harness::browser::{Driver, Window};
@@ -53,15 +53,15 @@ fn balance(bank: &Counter, name: &str) -> u64 {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe, netns, fonts"]
-fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
-    Street::play("vouchers", |street| {
-        let (bank, driver, judge) =
-            (Counter::open().unwrap(), Driver::alone().unwrap(), Judge::new());
+fn printed_vouchers_are_redeemed_in_offline_shops() {
+    Namespaces::run("vouchers", |street| {
+        let (bank, driver, axe) =
+            (Counter::open().unwrap(), Driver::alone().unwrap(), AxeChecker::new());
         let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
-        let seen = |window: &Window<'_>, text: &str, name: &str| {
+        let check_screen = |window: &Window<'_>, text: &str, name: &str| {
             window.sees(text).unwrap();
-            keep(window, name);
-            judge.look(window, name);
+            save_screenshot(window, name);
+            axe.assert_accessible(window, name);
         };
         let home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
         let (names, roads) = (
@@ -72,7 +72,7 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
             let phone = driver.open_by(PHONE, &roads[at]).unwrap();
             bank.invite(&phone, names[at]).unwrap();
             bank.join(&phone, |_| ()).unwrap();
-            keeps_page(&phone);
+            wait_until_cached(&phone);
             phone
         });
         let ([ravi, asha, meena], before) = (&shops, names.map(|it| balance(&bank, it)));
@@ -145,11 +145,11 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
             took[took.len() / 2],
             took.last()
         );
-        seen(ravi, FIRST, "voucher-taken");
+        check_screen(ravi, FIRST, "voucher-taken");
         scan(ravi, "Scan another", code(3), "It is not new money");
         shops.iter().for_each(|it| it.press("Done").unwrap());
         ravi.run("location.reload()").unwrap();
-        seen(ravi, "Vouchers of ₹1,700 have to reach your bank", "vouchers-wait");
+        check_screen(ravi, "Vouchers of ₹1,700 have to reach your bank", "vouchers-wait");
         let are_paid = |shop: &Window<'_>, count| {
             vouchers(shop);
             shop.until(|| Ok(shop.text()?.matches("●●●").count() == count), "the bank's answers")
@@ -174,23 +174,23 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
         [asha, meena].iter().for_each(|it| it.press("Back").unwrap());
         asha.sees("A voucher of ₹100 was not paid").unwrap();
         asha.press("Look").unwrap();
-        seen(asha, "Somebody else has handed this voucher in first", "voucher-second");
+        check_screen(asha, "Somebody else has handed this voucher in first", "voucher-second");
         asha.press("Done").unwrap();
         [asha, meena].iter().for_each(|it| are_paid(it, 16));
-        keep(asha, "vouchers-of-a-shop");
+        save_screenshot(asha, "vouchers-of-a-shop");
         ravi.run("location.reload()").unwrap();
-        seen(ravi, "was handed in a second time. You keep the money", "voucher-again");
+        check_screen(ravi, "was handed in a second time. You keep the money", "voucher-again");
 
-        let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
-        follow(&meera, "Vouchers");
-        follow(&meera, &issued["sheet"].to_string());
-        seen(&meera, "49 × ₹100", "desk-sheet");
+        let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
+        click_link(&meera, "Vouchers");
+        click_link(&meera, &issued["sheet"].to_string());
+        check_screen(&meera, "49 × ₹100", "desk-sheet");
         let rows = meera.text().unwrap();
         assert_eq!(
             [names[0], names[1], names[2], "Not redeemed"].map(|it| rows.matches(it).count()),
             [17, 17, 16, 1]
         );
-        follow(&meera, "Void sheet");
+        click_link(&meera, "Void sheet");
         meera.write("#field-why", "It was lost").unwrap();
         meera.press("Void sheet").unwrap();
         meera.sees("Change request").unwrap();
@@ -204,14 +204,15 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe, fonts"]
-fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
-    let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
+fn customer_and_staff_issue_vouchers() {
+    let (bank, driver, axe) =
+        (Counter::open().unwrap(), Driver::start().unwrap(), AxeChecker::new());
     let [ravi, asha] = [("Ravi's Tea", false), ("Asha", true)]
         .map(|(name, dark)| bank.welcome(&driver, name, dark).unwrap());
-    let seen = |window: &Window<'_>, text: &str, name: &str| {
+    let check_screen = |window: &Window<'_>, text: &str, name: &str| {
         window.sees(text).unwrap();
-        keep(window, name);
-        judge.look(window, name);
+        save_screenshot(window, name);
+        axe.assert_accessible(window, name);
     };
     let (before, picture) = (balance(&bank, "Ravi's Tea"), bank.dir().join("code.png"));
     let make = |sum: &str, is_bound: bool| {
@@ -219,7 +220,7 @@ fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
         asha.write("input.large", sum).unwrap();
         if is_bound {
             asha.run("document.querySelector('input[type=checkbox]').click()").unwrap();
-            seen(&asha, "A copy is worth nothing", "voucher-new");
+            check_screen(&asha, "A copy is worth nothing", "voucher-new");
         }
         asha.until(
             || Ok(asha.run("return document.querySelector('.sign').disabled")? == false),
@@ -230,14 +231,14 @@ fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
     };
     vouchers(&asha);
     make("20", false);
-    seen(&asha, "Keep it like cash", "voucher-paper");
+    check_screen(&asha, "Keep it like cash", "voucher-paper");
     let short = asha.run("return document.querySelector('.bill code').innerText").unwrap();
-    let message = copied(&asha);
+    let message = copy_codes(&asha);
     vouchers(&ravi);
     ravi.press("Type a short code").unwrap();
     ravi.write("input", short.as_str().unwrap()).unwrap();
     ravi.press("Put it on my account").unwrap();
-    seen(&ravi, "The money is on your account", "voucher-short");
+    check_screen(&ravi, "The money is on your account", "voucher-short");
     ravi.press("Done").unwrap();
     scan(&ravi, "Pay somebody", &message, "It is not new money");
     ravi.press("Done").unwrap();
@@ -245,32 +246,32 @@ fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
     asha.press("Done").unwrap();
     make("30", true);
     asha.sees("scan the shop's code").unwrap();
-    ask(&ravi, "30", "", &picture);
+    request_payment(&ravi, "30", "", &picture);
     asha.write("input[type=file]", picture.to_str().unwrap()).unwrap();
-    seen(&asha, "They get the whole voucher", "voucher-sign");
+    check_screen(&asha, "They get the whole voucher", "voucher-sign");
     asha.press("Sign it over").unwrap();
-    seen(&asha, "The shop scans this code", "voucher-signed");
+    check_screen(&asha, "The shop scans this code", "voucher-signed");
     asha.picture(Some(".code"), &picture).unwrap();
     asha.press("Done").unwrap();
-    seen(&asha, "to Ravi's Tea", "vouchers-own");
+    check_screen(&asha, "to Ravi's Tea", "vouchers-own");
     ravi.run("document.querySelector('.dock > :last-child').click()").unwrap();
     ravi.write("input[type=file]", picture.to_str().unwrap()).unwrap();
-    seen(&ravi, "The money is on your account", "voucher-paid");
+    check_screen(&ravi, "The money is on your account", "voucher-paid");
 
-    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
+    let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
     let all: Value = bank.client().get("/v1/accounts?search=Ravi").unwrap();
     let account = all["accounts"][0]["account"].as_str().unwrap();
     meera.run(&format!("location.hash = '#/customers/{account}/vouchers'")).unwrap();
     meera.write("#field-code", short.as_str().unwrap()).unwrap();
     meera.press("Redeem voucher").unwrap();
-    seen(&meera, "already redeemed into this account", "desk-vouchers");
-    follow(&meera, "Issue vouchers");
+    check_screen(&meera, "already redeemed into this account", "desk-vouchers");
+    click_link(&meera, "Issue vouchers");
     for (field, text) in [("count", "2"), ("each_minor", "5"), ("why", "Wages")] {
         meera.write(&format!("#field-{field}"), text).unwrap();
     }
-    keep(&meera, "desk-issue");
+    save_screenshot(&meera, "desk-issue");
     meera.press("Issue vouchers").unwrap();
     meera.press("Download PDF").unwrap();
-    seen(&meera, "Print the file, then delete it", "desk-issued");
+    check_screen(&meera, "Print the file, then delete it", "desk-issued");
     assert_eq!(balance(&bank, "Ravi's Tea"), before + 4_000);
 }

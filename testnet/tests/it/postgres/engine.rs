@@ -45,7 +45,7 @@ const REFUND_PAIRS: usize = 100;
 /// Maximum size of a message to the database, in bytes. CockroachDB refuses messages of 16 MiB.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
 /// Maximum number of refund pairs per database; longer runs start a new one.
-const REFUND_PAIRS_AT_ONCE: usize = 5_000;
+const DATABASE_REFUND_PAIRS_MAX: usize = 5_000;
 
 /// Returns the connection URL of the server whose Unix socket is in `dir`.
 pub(super) fn url(dir: &Path) -> String {
@@ -63,7 +63,7 @@ pub(super) fn options() -> Options {
 
 /// Runs `work` with a store timeout of `seconds`, retrying transient errors in case the machine was
 /// too slow.
-pub(super) fn hasty<T>(
+pub(super) fn retry_with_short_timeout<T>(
     seconds: u64,
     mut work: impl FnMut(Options) -> Result<T, StoreError>,
 ) -> Result<T, StoreError> {
@@ -90,7 +90,7 @@ fn open(address: &Address) -> Arc<dyn JournalStore> {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn it_keeps_what_it_acknowledged() {
+fn journal_keeps_acknowledged_writes() {
     let (server, _) = server();
     let proxy = Proxy::start(server.dir());
     keeps_what_it_acknowledged(1, 80, &|| open(&address(proxy.dir())));
@@ -99,7 +99,7 @@ fn it_keeps_what_it_acknowledged() {
 
 #[test]
 #[ignore = "postgres: needs postgres, mount"]
-fn a_disk_without_room_is_noticed_although_nobody_writes() {
+fn write_probe_detects_full_disk() {
     let own = tempfile::tempdir().unwrap();
     // The database server runs as another user, who needs access to this directory.
     std::fs::set_permissions(own.path(), Permissions::from_mode(0o755)).unwrap();
@@ -120,7 +120,7 @@ fn a_disk_without_room_is_noticed_although_nobody_writes() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn its_register_keeps_people() {
+fn customer_database_passes_conformance_suite() {
     let (_server, address) = server();
     let open = || Postgres::open(&address, options(), network().id()).unwrap();
     keeps_invitations(&|| Box::new(open()));
@@ -132,20 +132,20 @@ fn its_register_keeps_people() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn four_gateways_decide_as_one() {
+fn four_concurrent_gateways_stay_consistent() {
     let (_server, address) = server();
     shared::many_decide_as_one(2, &|round| round < 4, &|| open(&address));
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn two_refunds_of_one_payment_return_it_once() {
+fn concurrent_refunds_return_payment_once() {
     let variable = std::env::var("HUNDI_REFUND_PAIRS");
     let pairs = variable.map_or(REFUND_PAIRS, |pairs| pairs.parse().unwrap());
     let (mut raced, mut later) = (0, 0);
     while raced < pairs {
         let (_server, address) = server();
-        let now = REFUND_PAIRS_AT_ONCE.min(pairs - raced);
+        let now = DATABASE_REFUND_PAIRS_MAX.min(pairs - raced);
         later += shared::many_refund_once(raced as u64, now, &|| open(&address));
         raced += now;
         eprintln!(
@@ -156,15 +156,15 @@ fn two_refunds_of_one_payment_return_it_once() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_database_that_is_killed_loses_nothing_and_repeats_nothing() {
+fn database_kills_cause_no_loss_or_duplicates() {
     let kills = std::env::var("HUNDI_POSTGRES_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let (mut server, address) = server();
     let alive = AtomicBool::new(true);
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            let mut dice = SeededRng::new(3);
+            let mut rng = SeededRng::new(3);
             for _ in 0..kills {
-                std::thread::sleep(Duration::from_millis(dice.below(700) as u64));
+                std::thread::sleep(Duration::from_millis(rng.below(700) as u64));
                 server.kill().unwrap();
                 server.start_again().unwrap();
             }
@@ -177,19 +177,19 @@ fn a_database_that_is_killed_loses_nothing_and_repeats_nothing() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_connection_may_break_between_any_two_messages() {
+fn payment_settles_once_wherever_connection_breaks() {
     let (server, direct) = server();
     let proxy = Proxy::start(server.dir());
-    let mut desk = TestGateway::load(open(&address(proxy.dir()))).unwrap();
-    let mut dice = SeededRng::new(5);
+    let mut gateway = TestGateway::load(open(&address(proxy.dir()))).unwrap();
+    let mut rng = SeededRng::new(5);
     let (mut payer, payee) = (Person::new(1), Person::new(2));
     let joining = [payer.joining(), payee.joining()].concat();
-    desk.decide(dice.bytes(), &[founding(), joining].concat()).unwrap();
+    gateway.decide(rng.bytes(), &[founding(), joining].concat()).unwrap();
     let mut paid = 0;
     for messages in 0.. {
         let payment = payer.pay(&payee, 1);
         proxy.cut_after(messages);
-        let verdicts = desk.submit(dice.bytes(), &[&payment.item]).unwrap();
+        let verdicts = gateway.submit(rng.bytes(), &[&payment.item]).unwrap();
         let settled = matches!(
             verdicts[..],
             [Verdict::Decided { entry, outcome: Outcome::Settled, .. }] if entry == payment.id
@@ -207,21 +207,21 @@ fn a_connection_may_break_between_any_two_messages() {
     let payments = events.iter().filter(|event| matches!(event.change, Change::Paid { .. }));
     assert_eq!(payments.count(), paid);
     let late = TestGateway::load(open(&direct)).unwrap();
-    assert_eq!(late.bank.journal_head(), desk.bank.journal_head());
+    assert_eq!(late.bank.journal_head(), gateway.bank.journal_head());
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn gateways_whose_connections_break_all_the_time_decide_as_one() {
+fn gateways_stay_consistent_under_connection_failures() {
     let (server, _) = server();
     let proxy = Proxy::start(server.dir());
     let through = address(proxy.dir());
     let done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            let mut dice = SeededRng::new(6);
+            let mut rng = SeededRng::new(6);
             while !done.load(Ordering::Acquire) {
-                proxy.cut_after(dice.below(2_000) as i64);
+                proxy.cut_after(rng.below(2_000) as i64);
                 std::thread::sleep(Duration::from_millis(20));
             }
             proxy.cut_after(i64::MAX);
@@ -236,32 +236,32 @@ fn gateways_whose_connections_break_all_the_time_decide_as_one() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn what_contradicts_the_rows_is_told_though_it_was_written_ahead_and_others_went_on() {
+fn duplicate_payment_is_reported_despite_write_ahead() {
     let (_server, address) = server();
-    let mut desk = TestGateway::load(open(&address)).unwrap();
+    let mut gateway = TestGateway::load(open(&address)).unwrap();
     let (mut payer, payee) = (Person::new(1), Person::new(2));
     let joining = [payer.joining(), payee.joining()].concat();
-    desk.decide([1; 32], &[founding(), joining].concat()).unwrap();
-    desk.submit([2; 32], &[&payer.pay(&payee, 1).item]).unwrap();
-    let known = desk.bank.events();
-    let paid = desk.journal.events().unwrap().into_iter().rev();
+    gateway.decide([1; 32], &[founding(), joining].concat()).unwrap();
+    gateway.submit([2; 32], &[&payer.pay(&payee, 1).item]).unwrap();
+    let known = gateway.bank.events();
+    let paid = gateway.journal.events().unwrap().into_iter().rev();
     let paid = paid.take(9).find(|event| matches!(event.change, Change::Paid { .. })).unwrap();
 
     // Record the same payment a second time, which only a bug could do.
     let again = Event { number: known + 1, ..paid };
-    assert_eq!(desk.journal.begin(known).unwrap(), []);
-    desk.journal.write_ahead(std::slice::from_ref(&again));
+    assert_eq!(gateway.journal.begin(known).unwrap(), []);
+    gateway.journal.write_ahead(std::slice::from_ref(&again));
     let mut other = TestGateway::load(open(&address)).unwrap();
     other.submit([3; 32], &[&payer.pay(&payee, 1).item]).unwrap();
-    let told = desk.journal.append(&Unit { events: vec![again], ..Unit::default() });
-    assert!(matches!(told, Err(StoreError::Contradicted { .. })), "{told:?}");
+    let result = gateway.journal.append(&Unit { events: vec![again], ..Unit::default() });
+    assert!(matches!(result, Err(StoreError::Contradicted { .. })), "{result:?}");
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn who_vanished_keeps_nobody_waiting_for_long() {
+fn abandoned_transaction_does_not_block_other_gateway() {
     let (_server, address) = server();
-    let begun = hasty(1, |options| {
+    let begun = retry_with_short_timeout(1, |options| {
         let gone = Postgres::open(&address, options, network().id())?;
         gone.begin(0).map(|_| gone)
     });
@@ -274,7 +274,7 @@ fn who_vanished_keeps_nobody_waiting_for_long() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn tables_are_made_once_and_only_for_their_network() {
+fn migrations_run_once_and_bind_network() {
     let server = Server::start(None).unwrap();
     let address = address(server.dir());
     let open = |network| Postgres::open(&address, options(), network).map(drop);
@@ -292,7 +292,7 @@ fn tables_are_made_once_and_only_for_their_network() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_limit_that_cannot_be_read_is_left_alone() {
+fn undecodable_limit_is_skipped_and_not_overwritten() {
     let (server, address) = server();
     let journal = open(&address);
     let device = PublicKey([1; 32]);
@@ -305,14 +305,14 @@ fn a_limit_that_cannot_be_read_is_left_alone() {
 }
 
 /// Fixture for rebuilds: a bank directory without a journal, and an empty, migrated database.
-struct Lost {
+struct RebuildFixture {
     server: Server,
     home: Home,
     accounts: AccountsFile,
     _dir: TempDir,
 }
 
-impl Lost {
+impl RebuildFixture {
     fn new() -> Self {
         let server = Server::start(None).unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -337,7 +337,7 @@ impl Lost {
 
     /// Returns two sets of settings: with the journal in the directory, and with it in the
     /// database.
-    fn places(&self) -> [Settings; 2] {
+    fn store_settings(&self) -> [Settings; 2] {
         ["directory", &url(self.server.dir())].map(|store| {
             let given = [("profile", "demo"), ("store", store)].map(|(key, text)| RawSetting {
                 place: "the test".to_owned(),
@@ -351,9 +351,9 @@ impl Lost {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn books_are_rebuilt_in_the_database_as_in_a_directory() {
-    let lost = Lost::new();
-    let (home, accounts, [here, there]) = (&lost.home, &lost.accounts, lost.places());
+fn rebuild_in_database_matches_directory() {
+    let lost = RebuildFixture::new();
+    let (home, accounts, [here, there]) = (&lost.home, &lost.accounts, lost.store_settings());
     let rebuilt = from_records(home, &here, Vec::new(), accounts, Run::Real).unwrap();
     // A gateway refuses to start on an empty database while the directory holds a journal.
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -384,9 +384,9 @@ fn books_are_rebuilt_in_the_database_as_in_a_directory() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn books_that_a_gateway_works_on_are_not_rebuilt() {
-    let lost = Lost::new();
-    let (home, [here, there]) = (&lost.home, lost.places());
+fn rebuild_is_refused_while_journal_is_in_use() {
+    let lost = RebuildFixture::new();
+    let (home, [here, there]) = (&lost.home, lost.store_settings());
     from_records(home, &here, Vec::new(), &lost.accounts, Run::Real).unwrap();
     let network = home.network().unwrap().id();
     let events = Embedded::open(&home.dir().join("journal"), network).unwrap().events().unwrap();
@@ -396,7 +396,7 @@ fn books_that_a_gateway_works_on_are_not_rebuilt() {
         let rebuilt =
             scope.spawn(|| from_records(home, &there, Vec::new(), &lost.accounts, Run::Real));
         // The rebuild has read the journal, and is blocked on the gateway's open transaction.
-        until("it waits", || rebuilt.is_finished() || somebody_waits(&lost.server));
+        until("it waits", || rebuilt.is_finished() || has_lock_waiter(&lost.server));
         gateway.append(&Unit { events: events.clone(), ..Unit::default() }).unwrap();
         let rebuilt = rebuilt.join().unwrap();
         assert!(matches!(rebuilt, Err(RebuildError::InUse)), "{rebuilt:?}");
@@ -405,7 +405,7 @@ fn books_that_a_gateway_works_on_are_not_rebuilt() {
 }
 
 /// Returns whether any database connection is waiting for a lock.
-fn somebody_waits(server: &Server) -> bool {
+fn has_lock_waiter(server: &Server) -> bool {
     block_on(async {
         let waiting = "SELECT FROM pg_locks WHERE NOT granted";
         !server.connect().await.unwrap().query(waiting, &[]).await.unwrap().is_empty()

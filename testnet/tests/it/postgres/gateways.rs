@@ -38,7 +38,7 @@ const EACH_MINOR: u64 = 5;
 /// Number of payments submitted in one request.
 const BATCH: usize = 4;
 /// Number of payments per request when all of them are resubmitted.
-const AGAIN: usize = 500;
+const RESUBMIT_BATCH: usize = 500;
 
 /// A bank with two gateway directories and an empty, migrated database.
 struct Bank {
@@ -48,7 +48,7 @@ struct Bank {
 }
 
 impl Bank {
-    fn found() -> Self {
+    fn create() -> Self {
         let (server, binaries) = (Server::start(None).unwrap(), Binaries::find().unwrap());
         let bank = Self { server, binaries, dir: tempfile::tempdir().unwrap() };
         let [a, b] = NAMES.map(|name| bank.dir(name));
@@ -76,7 +76,7 @@ impl Bank {
     /// Spawns a gateway on the database whose socket is in `store`, without waiting for it to be
     /// ready.
     fn begin(&self, name: &str, store: &Path, reach: &str) -> Starting {
-        let args = [&daemon(reach)[..], &["--store".to_owned(), url(store)]].concat();
+        let args = [&daemon_args(reach)[..], &["--store".to_owned(), url(store)]].concat();
         let log = self.dir(&format!("{name}.log"));
         Starting::begin(&self.binaries.gateway, &self.dir(name), &log, &args).unwrap()
     }
@@ -87,7 +87,7 @@ impl Bank {
 }
 
 /// Returns the flags for a loopback-only daemon that may connect to the peers in `reach`.
-fn daemon(reach: &str) -> Vec<String> {
+fn daemon_args(reach: &str) -> Vec<String> {
     ["--listen", "127.0.0.1:0", "--no-mdns", "--reach", reach].map(str::to_owned).into()
 }
 
@@ -123,7 +123,7 @@ fn readiness(gateway: &Process) -> u16 {
 
 /// Submits payments to the gateway in `dir`, and returns its result for each. Returns `None` if the
 /// gateway is unavailable, in which case the caller should retry.
-fn hand_in(dir: &Path, payments: &[Made]) -> Option<Vec<Value>> {
+fn submit_payments(dir: &Path, payments: &[Made]) -> Option<Vec<Value>> {
     let client = Client::find(&Home::open(dir).unwrap()).ok()?;
     let body = container::encode(payments.iter().map(|it| it.item.as_slice())).unwrap();
     match client.write::<Value>("/v1/entries", &body) {
@@ -147,7 +147,7 @@ fn pay(
         let pay = |_| payer.pay(*payee, EACH_MINOR);
         let batch: Vec<Made> = (0..BATCH).map(pay).collect();
         until("a batch is answered", || {
-            let lines = hand_in(dir, &batch);
+            let lines = submit_payments(dir, &batch);
             lines.is_some_and(|lines| {
                 assert!(lines.iter().all(|line| line["outcome"] == "settled"), "{lines:?}");
                 true
@@ -162,8 +162,8 @@ fn pay(
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn two_gateways_outlive_their_database_and_each_other() {
-    let mut bank = Bank::found();
+fn payments_settle_once_across_database_and_gateway_kills() {
+    let mut bank = Bank::create();
     let starting = NAMES.map(|name| bank.begin(name, bank.server.dir(), "none"));
     let mut gateways = starting.map(|gateway| gateway.finish().unwrap());
     let dirs = NAMES.map(|name| bank.dir(name));
@@ -185,16 +185,16 @@ fn two_gateways_outlive_their_database_and_each_other() {
             let before = answered[at].load(Ordering::SeqCst);
             until("payments settle", || answered[at].load(Ordering::SeqCst) >= before + 2);
         };
-        let all_say = |gateways: &[Process], status| {
+        let wait_for_readiness = |gateways: &[Process], status| {
             until("/ready", || gateways.iter().all(|gateway| readiness(gateway) == status));
         };
         (0..2).for_each(settles);
-        all_say(&gateways, 200);
+        wait_for_readiness(&gateways, 200);
 
         bank.server.kill().unwrap();
-        all_say(&gateways, 503);
+        wait_for_readiness(&gateways, 503);
         bank.server.start_again().unwrap();
-        all_say(&gateways, 200);
+        wait_for_readiness(&gateways, 200);
         (0..2).for_each(settles);
 
         gateways[0].end().unwrap();
@@ -206,10 +206,10 @@ fn two_gateways_outlive_their_database_and_each_other() {
     });
 
     for (gateway, dir) in gateways.iter().zip(&dirs) {
-        for payments in made.chunks(AGAIN) {
+        for payments in made.chunks(RESUBMIT_BATCH) {
             let mut answer = None;
             until("they are answered", || {
-                answer = hand_in(dir, payments);
+                answer = submit_payments(dir, payments);
                 answer.is_some()
             });
             let lines = answer.unwrap();
@@ -233,8 +233,8 @@ fn two_gateways_outlive_their_database_and_each_other() {
 /// spends it is sent to both gateways, with and without that recall entry, and must be paid once.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn two_gateways_one_order() {
-    let bank = Bank::found();
+fn payment_sent_to_both_gateways_pays_once() {
+    let bank = Bank::create();
     let addresses = NAMES.map(|_| own_address());
     let gateways = [0, 1].map(|at| {
         let settings = bank.dir(NAMES[at]).join("gateway.toml");
@@ -264,7 +264,7 @@ fn two_gateways_one_order() {
     let own = Payee::from(&phone);
     let recalled = phone.pay(own, 3_000);
     let entries = [data_encoding::HEXLOWER.encode(&recalled.item)];
-    hand_in(&bank.dir("a"), &[recalled]).unwrap();
+    submit_payments(&bank.dir("a"), &[recalled]).unwrap();
     let paid = [(1, json!([])), (0, json!(entries)), (1, json!(entries))].map(|(at, entries)| {
         let order = json!({ "to": to, "amount_minor": 3_000, "entries": entries });
         post(at, "/v1/payments", login["token"].as_str().unwrap(), &order)["id"].clone()
@@ -299,8 +299,8 @@ fn two_gateways_one_order() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
-    let (bank, receiver) = (Bank::found(), crate::receiver::Receiver::start());
+fn webhook_delivery_fails_over_to_other_gateway() {
+    let (bank, receiver) = (Bank::create(), crate::receiver::Receiver::start());
     for name in NAMES {
         let settings =
             fs::OpenOptions::new().append(true).open(bank.dir(name).join("gateway.toml"));
@@ -309,7 +309,7 @@ fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
     let a = bank.start("a");
     let _made: Value = a.client().post("/v1/webhooks", &json!({ "url": receiver.url })).unwrap();
     enrol(a.client(), 1);
-    let (first, _unanswered) = (receiver.next().take(), receiver.next());
+    let (first, _unanswered) = (receiver.next().acknowledge(), receiver.next());
     let b = bank.start("b");
     a.kill().unwrap();
     enrol(b.client(), 2);
@@ -318,7 +318,7 @@ fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
     // Delivery is at least once. A duplicate is identical to the original, including its cursor, so
     // skip it.
     while got.len() < feed["events"].as_array().unwrap().len() {
-        let event = serde_json::from_slice(&receiver.next().take()).unwrap();
+        let event = serde_json::from_slice(&receiver.next().acknowledge()).unwrap();
         got.extend(Some(event).filter(|it| !got.contains(it)));
     }
     assert_eq!(json!(got), feed["events"]);
@@ -328,8 +328,8 @@ fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
 /// requests issue them once.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_limit_is_granted_once_though_two_gateways_look() {
-    let bank = Bank::found();
+fn concurrent_limit_requests_issue_grants_once() {
+    let bank = Bank::create();
     let gateways = NAMES.map(|name| bank.start(name));
     let (first, account) = enrol(gateways[0].client(), 9);
     let path = format!("/v1/accounts/{account}/fund");
@@ -363,8 +363,8 @@ fn a_limit_is_granted_once_though_two_gateways_look() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
-    let bank = Bank::found();
+fn signed_records_reach_peers_of_other_gateway() {
+    let bank = Bank::create();
     let a = bank.start("a");
     let lost = [1, 2, 3].map(|seed| enrol(a.client(), seed).0.author.to_string());
     let ((mut payer, _), (payee, _)) = (enrol(a.client(), 4), enrol(a.client(), 5));
@@ -375,9 +375,9 @@ fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
     let genesis = bank.dir("a").join("genesis").display().to_string();
     let init = ["init", "--genesis", &genesis, "--bank", "1"];
     let _made: Identity = run_json(&bank.binaries.hundi, &dir, &init).unwrap();
-    let device = Process::start(&bank.binaries.hundi, &dir, &log, &daemon("none")).unwrap();
+    let device = Process::start(&bank.binaries.hundi, &dir, &log, &daemon_args("none")).unwrap();
     let address = first_listening(device.client()).unwrap().to_string();
-    let hears = |what: &str, author: &str| {
+    let wait_for_freeze = |what: &str, author: &str| {
         until(what, || {
             let status: Value = device.client().get("/v1/status").unwrap();
             status["frozen"].as_array().unwrap().iter().any(|it| it == author)
@@ -398,23 +398,23 @@ fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
     let b = starting.finish().unwrap();
     let reach = json!({ "reach": [first_listening(b.client()).unwrap()] });
     let _taken: Value = device.client().post("/v1/reach", &reach).unwrap();
-    hears("what was signed while it started", &lost[0]);
+    wait_for_freeze("what was signed while it started", &lost[0]);
 
     freeze(&lost[1]);
-    hears("what is signed while it runs", &lost[1]);
+    wait_for_freeze("what is signed while it runs", &lost[1]);
 
     // A relaying device gets a payer's grants from the payer, not from a gateway, so import them
     // here.
     let records = a.client().read("/v1/records").unwrap();
     let _imported: Value = device.client().write("/v1/import", &records).unwrap();
-    proxy.shut();
+    proxy.block_all();
     let payment = payer.pay(Payee::from(&payee), EACH_MINOR);
     let carried = container::encode([payment.item.as_slice()]).unwrap();
     let _carried: Value = device.client().write("/v1/import", &carried).unwrap();
     until("its database is away", || readiness(&b) == 503);
     freeze(&lost[2]);
     proxy.cut_after(i64::MAX);
-    hears("what was signed while its database was away", &lost[2]);
+    wait_for_freeze("what was signed while its database was away", &lost[2]);
     until("what the mesh brought meanwhile settles", || {
         let entry = a.client().get::<Value>(&format!("/v1/entries/{}", payment.id));
         entry.is_ok_and(|entry| entry["outcome"] == "settled")
@@ -436,8 +436,8 @@ fn status(gateway: &Process) -> Value {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn losing_a_commit_that_was_visible_but_never_replicated_does_not_stop_the_bank() {
-    let mut bank = Bank::found();
+fn losing_unreplicated_commit_does_not_stop_bank() {
+    let mut bank = Bank::create();
     let [data, standby] = [bank.server.dir().join("data"), bank.dir("standby")];
     let [a, b] = NAMES.map(|name| bank.start(name));
     let opened = a.client().post("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
@@ -476,8 +476,8 @@ fn losing_a_commit_that_was_visible_but_never_replicated_does_not_stop_the_bank(
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
-    let mut bank = Bank::found();
+fn lost_events_stop_bank_until_operator_resumes() {
+    let mut bank = Bank::create();
     let [data, old] = [bank.server.dir().join("data"), bank.dir("old")];
     let [mut a, mut b] = NAMES.map(|name| bank.start(name));
     enrol(a.client(), 11);

@@ -2,7 +2,7 @@
 //! as PostgreSQL can simulate it.
 
 use super::block_on;
-use super::engine::{address, hasty, options, server};
+use super::engine::{address, options, retry_with_short_timeout, server};
 use hundi_gateway::conformance::fixtures::{founding, network};
 use hundi_gateway::conformance::gateway::TestGateway;
 use hundi_gateway::storage::journal::postgres::{Address, Options, Postgres};
@@ -33,7 +33,7 @@ pub(super) fn run(server: &Server, sql: &str) {
 }
 
 /// Commits the bank's initial events through a test gateway.
-pub(super) fn decide(address: &Address) {
+pub(super) fn commit_initial_events(address: &Address) {
     let journal = Postgres::open(address, options(), network().id()).unwrap();
     TestGateway::load(Arc::new(journal)).unwrap().try_decide([1; 32], &founding()).unwrap();
 }
@@ -41,7 +41,7 @@ pub(super) fn decide(address: &Address) {
 /// YugabyteDB reports every unclassified error as SQLSTATE `XX000`, and most of them are transient.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn an_internal_error_passes_and_damage_does_not() {
+fn internal_error_is_retried_but_corruption_is_not() {
     let (server, address) = server();
     run(&server, REFUSE);
     let decide = |options, times: i64, state: &str| {
@@ -66,7 +66,7 @@ fn an_internal_error_passes_and_damage_does_not() {
 /// applied.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_migration_that_was_interrupted_is_completed() {
+fn interrupted_migration_is_completed() {
     let (server, address) = server();
     let open = || Postgres::open(&address, options(), network().id());
     let nothing_said = "DELETE FROM head; DELETE FROM migration";
@@ -78,26 +78,27 @@ fn a_migration_that_was_interrupted_is_completed() {
         Postgres::migrate(&address, options(), network().id()).unwrap();
         open().unwrap();
     }
-    decide(&address);
+    commit_initial_events(&address);
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_migration_may_take_longer_than_a_unit_of_work() {
+fn migration_may_exceed_transaction_timeout() {
     let server = Server::start(None).unwrap();
     run(&server, SLOW_INDEX);
     let address = address(server.dir());
-    let done = hasty(2, |options| Postgres::migrate(&address, options, network().id()));
+    let done =
+        retry_with_short_timeout(2, |options| Postgres::migrate(&address, options, network().id()));
     assert_eq!(done.unwrap(), [1, 2, 3, 4, 5, 6]);
 }
 
 /// A read replica may lag behind, so the gateway must choose the writable server by default.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn of_several_servers_the_one_that_takes_writes_is_asked() {
+fn multi_host_url_selects_writable_server() {
     let [(follower, _), (leader, address)] = [server(), server()];
     run(&follower, "ALTER DATABASE postgres SET default_transaction_read_only = on");
-    decide(&address);
+    commit_initial_events(&address);
     let hosts = [follower, leader];
     let both = hosts.each_ref().map(|server| server.dir().to_str().unwrap().replace('/', "%2F"));
     let events = |asked| {
@@ -113,9 +114,9 @@ fn of_several_servers_the_one_that_takes_writes_is_asked() {
 /// The first host accepts the connection but never responds.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_server_that_hangs_keeps_nobody_from_the_next() {
+fn hanging_server_fails_over_to_next_host() {
     let (good, address) = server();
-    decide(&address);
+    commit_initial_events(&address);
     let hangs = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let socket = good.dir().to_str().unwrap().replace('/', "%2F");
     let both = format!(
@@ -123,6 +124,8 @@ fn a_server_that_hangs_keeps_nobody_from_the_next() {
         hangs.local_addr().unwrap()
     );
     let both = Address::parse(&both).unwrap();
-    let events = hasty(2, |options| Postgres::open(&both, options, network().id())?.events());
+    let events = retry_with_short_timeout(2, |options| {
+        Postgres::open(&both, options, network().id())?.events()
+    });
     assert!(!events.unwrap().is_empty());
 }

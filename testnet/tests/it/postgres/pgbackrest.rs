@@ -140,7 +140,7 @@ fn open(gateway: &Process, seed: u8) -> (Person, String) {
 
 #[test]
 #[ignore = "postgres: needs postgres, pgbackrest"]
-fn lost_database_host_is_restored_exactly_or_the_bank_stays_stopped() {
+fn lost_database_is_restored_exactly_or_needs_rebuild() {
     let mut drill = Drill::new();
     let [a, b] = drill.start();
     let protection = get(&a, "/v1/status")["protection"].take();

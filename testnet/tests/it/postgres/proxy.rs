@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 const SOCKET: &str = ".s.PGSQL.5432";
 /// Sentinel for the remaining message count: at or below this value, all traffic is blocked.
-const NONE: i64 = i64::MIN / 2;
+const BLOCKED: i64 = i64::MIN / 2;
 
 /// A fault-injecting Unix socket proxy, which runs until the test process exits.
 pub(super) struct Proxy {
@@ -50,8 +50,8 @@ impl Proxy {
     }
 
     /// Blocks all traffic until the next call to [`Proxy::cut_after`].
-    pub(super) fn shut(&self) {
-        self.left.store(NONE, Ordering::SeqCst);
+    pub(super) fn block_all(&self) {
+        self.left.store(BLOCKED, Ordering::SeqCst);
     }
 
     /// Returns the size of the largest client message so far, in bytes.
@@ -66,7 +66,7 @@ impl Proxy {
 }
 
 fn serve(client: UnixStream, server: &PathBuf, left: &Arc<AtomicI64>, largest: &Arc<AtomicUsize>) {
-    if left.load(Ordering::SeqCst) <= NONE {
+    if left.load(Ordering::SeqCst) <= BLOCKED {
         return;
     }
     // If the database server is down, for example after a kill, drop the client's connection too.
@@ -103,7 +103,7 @@ fn forward(
         }
         // Only the message that finds the count at zero is cut, so reconnections work again.
         let left = left.fetch_sub(1, Ordering::SeqCst);
-        if left == 0 || left <= NONE {
+        if left == 0 || left <= BLOCKED {
             return Ok(());
         }
         to.write_all(&message)?;

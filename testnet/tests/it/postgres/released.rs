@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "postgres: needs postgres, xz"]
-fn a_journal_in_a_database_opens_as_it_was_and_goes_on() {
+fn released_postgres_journal_opens_and_accepts_payments() {
     for release in releases("postgres.tar.xz") {
         let server = Server::start(None).unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -26,7 +26,7 @@ fn a_journal_in_a_database_opens_as_it_was_and_goes_on() {
 
 #[test]
 #[ignore = "postgres: needs postgres, xz"]
-fn holds_of_format_1_wait_for_the_upgrade_while_payments_continue() {
+fn format_1_holds_need_upgrade_but_deposits_continue() {
     let release = releases("holds.json").into_iter().find(|it| it.ends_with("2026-12-27")).unwrap();
     let stored: Value =
         serde_json::from_slice(&std::fs::read(release.join("holds.json")).unwrap()).unwrap();

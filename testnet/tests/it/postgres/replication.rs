@@ -4,7 +4,7 @@
 
 use super::block_on;
 use super::engine::{options, server};
-use super::others::{decide, run};
+use super::others::{commit_initial_events, run};
 use crate::until;
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::journal::postgres::Postgres;
@@ -31,14 +31,14 @@ pub(super) fn require_standby(server: &Server, name: &str) {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_commit_is_acknowledged_only_when_the_standby_has_it() {
+fn commit_is_acknowledged_only_after_replication() {
     for interrupt in [CANCEL, TERMINATE] {
         let (mut server, address) = server();
         require_standby(&server, "absent");
         server.kill().unwrap();
         server.start_again().unwrap();
         let other = Postgres::open(&address, options(), network().id()).unwrap();
-        let author = std::thread::spawn(move || decide(&address));
+        let author = std::thread::spawn(move || commit_initial_events(&address));
         until("the commit waits", || count(&server, WAITING) == 1);
 
         run(&server, interrupt);

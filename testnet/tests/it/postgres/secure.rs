@@ -2,7 +2,7 @@
 //! binding ties the password exchange to that connection.
 
 use super::engine::{options, server};
-use super::others::{decide, run};
+use super::others::{commit_initial_events, run};
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::postgres::{Address, Postgres};
@@ -29,9 +29,9 @@ l3ZpOdCDyGYnM7o1fSCxk5GKe8Z5blbelMmljPGQFh4HZH3w1Z5okEDZ
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_password_is_bound_to_the_connection() {
+fn tls_login_with_channel_binding_checks_password() {
     let (mut server, socket) = server();
-    decide(&socket);
+    commit_initial_events(&socket);
     let data = server.dir().join("data");
     let owner = data.metadata().unwrap();
     for (name, text) in [("server.crt", CERTIFICATE), ("server.key", KEY)] {

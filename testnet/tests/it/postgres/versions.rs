@@ -3,7 +3,7 @@
 
 use super::block_on;
 use super::engine::{options, server};
-use super::others::{decide, run};
+use super::others::{commit_initial_events, run};
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::db::conformance::copies_one_snapshot_in_pages;
 use hundi_gateway::storage::db::rows::Rows;
@@ -25,7 +25,7 @@ fn number(store: &Postgres, query: &'static str) -> u64 {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_required_format_locks_out_earlier_releases_only() {
+fn required_format_locks_out_only_older_releases() {
     let (server, address) = server();
     let store = open(&address).unwrap();
     assert_eq!((store.outdated_gateways().unwrap(), number(&store, SERVES)), (0, 1));
@@ -48,15 +48,15 @@ fn a_required_format_locks_out_earlier_releases_only() {
         store.require_format(format).unwrap();
         assert_eq!(number(&store, SERVES), serves);
     }
-    decide(&address);
+    commit_initial_events(&address);
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn an_earlier_register_works_and_migrates_and_an_incompatible_one_is_refused() {
+fn old_schema_migrates_and_incompatible_schema_is_refused() {
     let (server, address) = server();
     run(&server, "DELETE FROM migration WHERE number > 1; DROP TABLE register_migration, login");
-    decide(&address);
+    commit_initial_events(&address);
     let migrate = || Postgres::migrate(&address, options(), network().id());
     assert_eq!([migrate().unwrap(), migrate().unwrap()], [vec![2, 3, 4, 5, 6], vec![]]);
     run(&server, "INSERT INTO register_migration VALUES (98, 1)");
@@ -69,7 +69,7 @@ fn an_earlier_register_works_and_migrates_and_an_incompatible_one_is_refused() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn a_register_is_copied_from_one_snapshot_in_pages() {
+fn customer_database_copy_pages_through_one_snapshot() {
     let servers = [server(), server()];
     let [from, to] = servers.each_ref().map(|(_, address)| open(address).unwrap());
     copies_one_snapshot_in_pages(&from, &to);
@@ -77,7 +77,7 @@ fn a_register_is_copied_from_one_snapshot_in_pages() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn appending_an_activation_requires_its_format() {
+fn format_activation_event_raises_required_format() {
     let (_server, address) = server();
     let (store, change) = (open(&address).unwrap(), Change::FormatRaised { version: 2 });
     let events = vec![Event { number: 1, at: 0, transactions: Vec::new(), change }];

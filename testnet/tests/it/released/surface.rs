@@ -133,7 +133,7 @@ impl Running {
 }
 
 #[test]
-fn every_command_flag_route_and_setting_is_there() {
+fn released_commands_routes_and_settings_still_exist() {
     let binaries = Binaries::find().unwrap();
     let judges = Path::new(env!("CARGO_BIN_EXE_hundi-judges"));
     let mut named = BTreeSet::new();

@@ -91,7 +91,11 @@ impl Api {
 }
 
 /// Registers, approves and funds a customer. Customer 0 is the shop.
-pub(super) fn open(gateways: &Gateways<'_>, api: &Api, number: usize) -> Result<Customer> {
+pub(super) fn create_customer(
+    gateways: &Gateways<'_>,
+    api: &Api,
+    number: usize,
+) -> Result<Customer> {
     let name = if number == 0 { "Shop".to_owned() } else { format!("Customer {number}") };
     let post = |path, body| api.send(0, &Request { path, body: Some(body), ..Request::default() });
     let phone = format!("+9198765{number:05}");
@@ -100,20 +104,20 @@ pub(super) fn open(gateways: &Gateways<'_>, api: &Api, number: usize) -> Result<
         let list: Value = admin.get("/v1/holders")?;
         let mut holders = list["holders"].as_array().into_iter().flatten();
         let holder = holders.find(|it| it["name"] == name).context("an application is missing")?;
-        let path = format!("/v1/holders/{}/approve", text(holder, "holder")?);
+        let path = format!("/v1/holders/{}/approve", string_field(holder, "holder")?);
         let approved: Value = admin.post(&path, &json!({ "tier": 3 }))?;
         let (account, fund) =
-            (text(&approved, "account")?, json!({ "amount_minor": OPENING_MINOR }));
+            (string_field(&approved, "account")?, json!({ "amount_minor": OPENING_MINOR }));
         admin.post::<Value>(&format!("/v1/accounts/{account}/fund"), &fund)?;
-        Ok((account, text(&approved, "url")?))
+        Ok((account, string_field(&approved, "url")?))
     })?;
     let (_, secret) = link.split_once("#set=").context("a password link has no secret")?;
     // Only the token is used, so the password can be the link's random secret.
     let login = post("/v1/passwords", json!({ "secret": secret, "password": secret }))?;
-    Ok(Customer { account, token: text(&login, "token")? })
+    Ok(Customer { account, token: string_field(&login, "token")? })
 }
 
 /// Reads a string field of a response.
-pub(super) fn text(object: &Value, field: &str) -> Result<String> {
+pub(super) fn string_field(object: &Value, field: &str) -> Result<String> {
     Ok(object[field].as_str().with_context(|| format!("no `{field}` in {object}"))?.to_owned())
 }

@@ -4,7 +4,7 @@
 use super::deployment::{Deployment, PATRONI_OVERRIDES, POSTGRES_PORT};
 use super::network::{Host, Network, children};
 use super::prerequisites::Programs;
-use crate::town::postgres::{User, check_open, unprivileged};
+use crate::town::postgres::{User, check_traversable, unprivileged_user};
 use crate::town::process::{LOOK_EVERY, check_interrupted, tail};
 use anyhow::{Context, Result, bail, ensure};
 use hundi_transports::conformance::PATIENCE;
@@ -80,7 +80,7 @@ impl<'n> Database<'n> {
             network,
             programs,
             dir: dir.to_owned(),
-            user: unprivileged()?,
+            user: unprivileged_user()?,
             password: format!("p{:032x}", u128::from_le_bytes(random)),
             etcd: Vec::new(),
             patroni: [None, None, None],
@@ -217,8 +217,8 @@ impl<'n> Database<'n> {
         for options in ["-subj /CN=testnet -keyout ca.key -out ca.pem", &host] {
             let mut openssl = self.command(&self.programs.openssl, &dir);
             let output = openssl.args(new.split(' ').chain(options.split(' '))).output()?;
-            let said = String::from_utf8_lossy(&output.stderr);
-            ensure!(output.status.success(), "openssl failed: {said}");
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            ensure!(output.status.success(), "openssl failed: {stderr}");
         }
         Ok(())
     }
@@ -232,7 +232,7 @@ impl<'n> Database<'n> {
         let dir = self.dir.join(name);
         DirBuilder::new().mode(0o700).create(&dir)?;
         if let Some(User { uid, gid }) = self.user {
-            check_open(&self.dir)?;
+            check_traversable(&self.dir)?;
             chown(&dir, Some(uid), Some(gid))?;
         }
         Ok(dir)

@@ -84,7 +84,7 @@ pub(super) fn run(dir: &Path, only: &[Fault]) -> Result<Report> {
         Ok(rounds) => {
             let payments = load.finish()?;
             progress.say(&format!("checking {} payments at every gateway", payments.len()));
-            let findings = oracle::judge(&cluster, &payments, &mut expectations)?;
+            let findings = oracle::verify_payments(&cluster, &payments, &mut expectations)?;
             report = summarise(&rounds, &payments, &findings);
         }
         Err(error) => expectations.note("recovery", "service".into(), format!("{error:#}"), false),

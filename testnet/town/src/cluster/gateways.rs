@@ -31,15 +31,18 @@ impl<'n> Gateways<'n> {
         gateways
             .command(0, &["init", "--network", "cluster", "--bank", "1", "--name", "Saraswati"])?;
         for at in 1..3 {
-            DirBuilder::new().recursive(true).mode(0o700).create(gateways.home(at).join("keys"))?;
+            DirBuilder::new()
+                .recursive(true)
+                .mode(0o700)
+                .create(gateways.data_dir(at).join("keys"))?;
             for file in SHARED_FILES {
-                std::fs::copy(gateways.home(0).join(file), gateways.home(at).join(file))?;
+                std::fs::copy(gateways.data_dir(0).join(file), gateways.data_dir(at).join(file))?;
             }
         }
-        let page = page(dir)?;
+        let page = wallet_dir(dir)?;
         for at in 0..3 {
             let (file, ip) =
-                (gateways.home(at).join("gateway.toml"), network.ip(Host::Gateway(at)));
+                (gateways.data_dir(at).join("gateway.toml"), network.ip(Host::Gateway(at)));
             let settings = format!(
                 "{}store = {store:?}\npublic = \"{ip}:{PUBLIC_PORT}\"\npublic_page = {page:?}\n\
                  listen = [\"{ip}:0\"]\nmdns = false\n",
@@ -53,7 +56,7 @@ impl<'n> Gateways<'n> {
     }
 
     pub(super) fn start_one(&mut self, at: usize) -> Result<()> {
-        let (host, home) = (Host::Gateway(at), self.home(at));
+        let (host, home) = (Host::Gateway(at), self.data_dir(at));
         let start = || Process::start(&self.program, &home, &home.with_extension("log"), &[]);
         self.processes[at] = Some(self.network.on(host, start)?);
         Ok(())
@@ -76,7 +79,7 @@ impl<'n> Gateways<'n> {
 
     /// Runs a `hundi-gateway` command on a gateway's host, and returns its JSON output.
     pub(super) fn command(&self, at: usize, args: &[&str]) -> Result<Value> {
-        self.network.on(Host::Gateway(at), || run_json(&self.program, &self.home(at), args))
+        self.network.on(Host::Gateway(at), || run_json(&self.program, &self.data_dir(at), args))
     }
 
     /// Calls a gateway's admin API, which listens only on its host's loopback address.
@@ -101,14 +104,14 @@ impl<'n> Gateways<'n> {
         self.processes[at].as_ref().context("the gateway is not running")
     }
 
-    fn home(&self, at: usize) -> PathBuf {
+    fn data_dir(&self, at: usize) -> PathBuf {
         self.dir.join(Host::Gateway(at).to_string())
     }
 }
 
 /// Returns the web wallet's directory if the wallet is built. Otherwise creates a placeholder,
 /// which the public listener needs in order to start.
-fn page(dir: &Path) -> Result<PathBuf> {
+fn wallet_dir(dir: &Path) -> Result<PathBuf> {
     let built = paths::page()?;
     if built.is_dir() {
         return Ok(built);

@@ -2,7 +2,7 @@
 //! with the same idempotency key until it is acknowledged. A payer's nth payment is for n minor
 //! units, which identifies it in the journal independently of keys and ids.
 
-use super::customers::{ATTEMPT_TIMEOUT, Api, Customer, RETRY_DELAY, Request, text};
+use super::customers::{ATTEMPT_TIMEOUT, Api, Customer, RETRY_DELAY, Request, string_field};
 use anyhow::{Result, anyhow, bail, ensure};
 use hundi_transports::conformance::PATIENCE;
 use serde_json::json;
@@ -123,7 +123,7 @@ fn keep_paying(
                 None => std::thread::sleep(RETRY_DELAY),
             }
         };
-        let (id, acknowledged) = (text(&response, "id")?, Instant::now());
+        let (id, acknowledged) = (string_field(&response, "id")?, Instant::now());
         let payer = number;
         let payment =
             Payment { payer, amount_minor, id, gateway, attempts, first_sent, acknowledged };

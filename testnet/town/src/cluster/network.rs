@@ -15,7 +15,7 @@ use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 /// An unassigned MAC address. Frames sent to it are silently dropped.
-const NOWHERE: &str = "02:00:00:00:00:ff";
+const BLACKHOLE_MAC: &str = "02:00:00:00:00:ff";
 /// The last byte of the bridge's address, from which customers connect.
 const BRIDGE: u8 = 100;
 
@@ -79,7 +79,7 @@ impl Network {
              address add {bridge}/24 dev switch\nlink set switch up\n"
         ))?;
         for host in Host::all() {
-            network.namespaces.push((host, plug_in(host)?));
+            network.namespaces.push((host, create_namespace(host)?));
             let address = network.ip(host);
             let up =
                 format!("link set lo up\naddress add {address}/24 dev eth0\nlink set eth0 up\n");
@@ -119,8 +119,9 @@ impl Network {
     /// gets a reset, an ICMP error or a link change.
     pub(super) fn partition(&self, host: Host, others: &[Host]) -> Result<()> {
         let others = || others.iter().copied().filter(|other| *other != host);
-        self.set_neighbours(host, others(), |_| NOWHERE.to_owned())?;
-        others().try_for_each(|other| self.set_neighbours(other, [host], |_| NOWHERE.to_owned()))
+        self.set_neighbours(host, others(), |_| BLACKHOLE_MAC.to_owned())?;
+        others()
+            .try_for_each(|other| self.set_neighbours(other, [host], |_| BLACKHOLE_MAC.to_owned()))
     }
 
     /// Ends all partitions.
@@ -154,7 +155,7 @@ fn hardware_address(host: Host) -> String {
 }
 
 /// Creates a network namespace connected to the bridge. The returned file keeps it alive.
-fn plug_in(host: Host) -> Result<File> {
+fn create_namespace(host: Host) -> Result<File> {
     // `cat` keeps the namespace alive until its input closes.
     let mut holder =
         Command::new("unshare").args(["--net", "cat"]).stdin(Stdio::piped()).spawn()?;
@@ -222,13 +223,13 @@ pub(super) fn children(pid: u32) -> Vec<Pid> {
 /// Checks that this user can create the drill's namespaces.
 pub(super) fn check_namespaces() -> Result<()> {
     let mut probe = in_namespaces(Path::new("ip"));
-    let said = match probe.args(["link", "add", "name", "probe", "type", "veth"]).output() {
+    let reason = match probe.args(["link", "add", "name", "probe", "type", "veth"]).output() {
         Ok(output) if output.status.success() => return Ok(()),
         Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
         Err(error) => error.to_string(),
     };
     Err(anyhow!(
         "the drill needs the Debian packages iproute2 and util-linux, and either root or \
-         unprivileged user namespaces ({said})"
+         unprivileged user namespaces ({reason})"
     ))
 }

@@ -2,7 +2,7 @@
 //! statements and balances that each gateway serves, then audits the journal at each gateway.
 
 use super::Cluster;
-use super::customers::{Customer, OPENING_MINOR, Request, text};
+use super::customers::{Customer, OPENING_MINOR, Request, string_field};
 use super::load::{self, Payment};
 use super::network::Host;
 use crate::town::expect::Expectations;
@@ -37,7 +37,7 @@ impl Findings {
     }
 }
 
-pub(super) fn judge(
+pub(super) fn verify_payments(
     cluster: &Cluster<'_>,
     payments: &[Payment],
     expectations: &mut Expectations,
@@ -98,7 +98,7 @@ fn statement(cluster: &Cluster<'_>, gateway: usize, payer: &Customer) -> Result<
         let lines = page["payments"].as_array().context("a statement has no payments")?;
         for line in lines.iter().filter(|line| line["direction"] == "out") {
             let amount = line["amount_minor"].as_u64().context("a payment has no amount")?;
-            statement.entry(amount).or_default().push(text(line, "id")?);
+            statement.entry(amount).or_default().push(string_field(line, "id")?);
         }
         match &page["next"] {
             Value::Null => return Ok(statement),
@@ -122,7 +122,7 @@ mod tests {
     use std::time::Instant;
 
     #[test]
-    fn lost_doubled_replaced_and_unexpected_payments_are_found() {
+    fn compare_detects_lost_doubled_and_unexpected_payments() {
         let now = Instant::now();
         let payment = |(payer, amount_minor, id): (usize, u64, &str)| Payment {
             payer,

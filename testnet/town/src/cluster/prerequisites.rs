@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_missing_packages_are_named() {
+    fn error_lists_only_missing_packages() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("openssl"), "").unwrap();
         let error = Programs::find_in(dir.path().as_os_str(), None).unwrap_err().to_string();

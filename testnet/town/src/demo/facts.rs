@@ -12,7 +12,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Columns of the report's table of nodes, in the syntax of [`Table::of_list`].
-const NODE: [&str; 5] = [
+const NODE_COLUMNS: [&str; 5] = [
     "name",
     "before/digest as before the bank was reached",
     "before/entries as entries",
@@ -80,7 +80,7 @@ pub(crate) struct NodeLine {
 
 /// Measurements collected during a demo run.
 #[derive(Debug, Default)]
-pub(crate) struct Facts {
+pub(crate) struct DemoResults {
     /// Payment counts by outcome.
     pub payments: Payments,
     /// Results of the double spend.
@@ -106,7 +106,7 @@ pub(crate) struct Facts {
     pub converged: bool,
 }
 
-impl Facts {
+impl DemoResults {
     /// Builds the report from the measurements and the checked expectations.
     pub(super) fn report(
         self,
@@ -138,25 +138,25 @@ impl Facts {
             "converged_before_gateway": self.converged_before_gateway,
             "converged": self.converged,
             "spread_ms": {
-                "answer": span(&self.answered),
-                "village": span(&self.spread),
+                "answer": latency_summary(&self.answered),
+                "village": latency_summary(&self.spread),
                 "proof": self.proof_spread.iter().map(millis).collect::<Vec<_>>(),
                 "settlement": self.bank.as_ref().map(millis),
             },
             "digests": digests.collect::<Vec<_>>(),
         });
         let tables = vec![
-            self.payments(),
+            self.payments_table(),
             Table::of_fields("The double spend", &facts["equivocations"]),
-            self.cheat(),
-            self.spans(),
-            self.books(),
-            Table::of_list("Nodes", &facts["digests"], &NODE),
+            self.double_spend_table(),
+            self.latency_table(),
+            self.balances_table(),
+            Table::of_list("Nodes", &facts["digests"], &NODE_COLUMNS),
         ];
         Report { facts, tables, expectations, elapsed_ms, ..Report::default() }
     }
 
-    fn payments(&self) -> Table {
+    fn payments_table(&self) -> Table {
         let it = &self.payments;
         Table::new("Payments", &[""; 3])
             .row(&[&"made", &it.made, &"signed offline, Mallory's three included"])
@@ -176,16 +176,22 @@ impl Facts {
             ])
     }
 
-    fn cheat(&self) -> Table {
+    fn double_spend_table(&self) -> Table {
         let title = "Outcome of the double spend";
         let columns = ["sequence", "payee", "was promised", "got", ""];
         self.equivocations.payees.iter().fold(Table::new(title, &columns), |table, payee| {
             let PayeeLine { name, sequence, amount_minor, got_minor, outcome } = payee;
-            table.row(&[sequence, name, &major(*amount_minor), &major(*got_minor), outcome])
+            table.row(&[
+                sequence,
+                name,
+                &format_amount(*amount_minor),
+                &format_amount(*got_minor),
+                outcome,
+            ])
         })
     }
 
-    fn spans(&self) -> Table {
+    fn latency_table(&self) -> Table {
         let spans = [
             ("payment acknowledged to its payer", &self.answered[..]),
             ("payment replicated to its village", &self.spread),
@@ -193,19 +199,19 @@ impl Facts {
             ("all decided, from courier departure", self.bank.as_slice()),
         ];
         let columns = ["", "median ms", "longest ms"];
-        let spans = spans.into_iter().filter_map(|(what, all)| Some((what, span(all)?)));
+        let spans = spans.into_iter().filter_map(|(what, all)| Some((what, latency_summary(all)?)));
         spans.fold(Table::new("Propagation time", &columns), |table, (what, span)| {
             table.row(&[&what, &span["median"], &span["longest"]])
         })
     }
 
-    fn books(&self) -> Table {
+    fn balances_table(&self) -> Table {
         let mut table = Table::new("Books of the bank", &[""; 3]);
         for (currency, book) in &self.books {
             for (kind, balance) in book.accounts.iter().filter(|(_, balance)| **balance != 0) {
-                table = table.row(&[currency, kind, &signed_major(*balance)]);
+                table = table.row(&[currency, kind, &format_signed_amount(*balance)]);
             }
-            table = table.row(&[currency, &"sum", &signed_major(book.sum)]);
+            table = table.row(&[currency, &"sum", &format_signed_amount(book.sum)]);
         }
         table
     }
@@ -216,7 +222,7 @@ fn millis(duration: &Duration) -> u64 {
 }
 
 /// Returns the median and maximum in milliseconds and the sample count, or `None` if empty.
-fn span(durations: &[Duration]) -> Option<Value> {
+fn latency_summary(durations: &[Duration]) -> Option<Value> {
     let mut sorted: Vec<u64> = durations.iter().map(millis).collect();
     sorted.sort_unstable();
     let longest = sorted.last()?;
@@ -224,17 +230,17 @@ fn span(durations: &[Duration]) -> Option<Value> {
 }
 
 /// Formats minor units as a decimal amount. The demo's currency has two decimal places.
-fn major(minor: u64) -> String {
+fn format_amount(minor: u64) -> String {
     hundi_decimal::format(minor, 2)
 }
 
-fn signed_major(minor: i64) -> String {
+fn format_signed_amount(minor: i64) -> String {
     let sign = if minor < 0 { "-" } else { "" };
-    format!("{sign}{}", major(minor.unsigned_abs()))
+    format!("{sign}{}", format_amount(minor.unsigned_abs()))
 }
 
 /// Leaves the cluster's processes running, and returns example commands for using them.
-pub(super) fn how_to_talk(world: World, dir: &Path) -> String {
+pub(super) fn detach_with_instructions(world: World, dir: &Path) -> String {
     let gateway = world.gateway.dir.display().to_string();
     let devices: Vec<String> =
         world.devices.iter().map(|device| device.dir.display().to_string()).collect();

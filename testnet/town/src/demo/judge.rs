@@ -12,7 +12,7 @@ impl Run<'_> {
     /// Checks the payouts to the double spender's payees. The payment before the conflict is paid
     /// in full. Of the two conflicting payments, only the one that the bank persisted first is,
     /// because the reserve cannot cover both.
-    pub(super) fn loss_rule(&mut self, case: &Case) -> Result<()> {
+    pub(super) fn check_loss_rule(&mut self, case: &Case) -> Result<()> {
         let name_of = |author: &Option<String>| {
             let held = author.as_ref().and_then(|author| {
                 self.world.devices.iter().find(|device| device.identity.author == *author)
@@ -61,7 +61,7 @@ impl Run<'_> {
     }
 
     /// Checks the final payment states in the payers' and payees' histories.
-    pub(super) fn histories(&mut self) -> Result<()> {
+    pub(super) fn check_histories(&mut self) -> Result<()> {
         let Counts { accepted, refused, refunded, .. } = self.script.counts();
         let mut rows = Vec::new();
         for person in self.honest() {
@@ -92,7 +92,7 @@ impl Run<'_> {
 
     /// Checks the account balances against the script, and that the journal balances and passes its
     /// audit.
-    pub(super) fn books(&mut self) -> Result<()> {
+    pub(super) fn check_journal(&mut self) -> Result<()> {
         let gateway = &self.world.gateway;
         let mut wealth = self.script.wealth_minor();
         for payee in &self.facts.equivocations.payees {

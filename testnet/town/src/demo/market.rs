@@ -13,7 +13,7 @@ use serde_json::json;
 use std::time::{Duration, Instant};
 
 /// Number of scripted actions between measurements of the replication latency.
-const SPREAD_EVERY: usize = 10;
+const REPLICATION_SAMPLE_INTERVAL: usize = 10;
 
 /// Results of one village's market phase.
 #[derive(Debug, Default)]
@@ -49,9 +49,9 @@ impl Market<'_> {
         let mut planned = Counts::default();
         for (at, act) in self.village.acts.iter().enumerate() {
             let begun = Instant::now();
-            ids.push(self.act(act, &ids, &mut outcome)?);
+            ids.push(self.execute_action(act, &ids, &mut outcome)?);
             planned.add(act);
-            if (at + 1) % SPREAD_EVERY == 0 && matches!(act, Act::Pay { .. }) {
+            if (at + 1) % REPLICATION_SAMPLE_INTERVAL == 0 && matches!(act, Act::Pay { .. }) {
                 self.converge(self.before + planned.entries())?;
                 outcome.spread.push(begun.elapsed());
             }
@@ -66,7 +66,7 @@ impl Market<'_> {
         Ok(outcome)
     }
 
-    fn act(
+    fn execute_action(
         &self,
         act: &Act,
         ids: &[Option<String>],
@@ -74,11 +74,11 @@ impl Market<'_> {
     ) -> Result<Option<String>> {
         match *act {
             Act::Pay { payer, payee, amount_minor } => {
-                let request = self.ask(payee, amount_minor)?;
+                let request = self.request_payment(payee, amount_minor)?;
                 self.pay(payer, &request, outcome).map(Some)
             }
             Act::PayTwice { first, second, payee, amount_minor } => {
-                let request = self.ask(payee, amount_minor)?;
+                let request = self.request_payment(payee, amount_minor)?;
                 let id = self.pay(first, &request, outcome)?;
                 self.pay(second, &request, outcome)?;
                 Ok(Some(id))
@@ -91,13 +91,13 @@ impl Market<'_> {
                 let device = self.device(payee);
                 let body = json!({ "payment": payment, "amount_minor": amount_minor });
                 let signed: Signed = device.client()?.post("/v1/refunds", &body)?;
-                if answer(device, &signed.id)?.state == "received" {
+                if wait_for_receipt(device, &signed.id)?.state == "received" {
                     outcome.counts.refunded += 1;
                 }
                 Ok(Some(signed.id))
             }
             Act::HoldBack { payer, payee, amount_minor } => {
-                let request = self.ask(payee, amount_minor)?;
+                let request = self.request_payment(payee, amount_minor)?;
                 let body = json!({ "uri": request.uri });
                 match self.device(payer).client()?.post::<Signed>("/v1/payments", &body) {
                     Err(ClientError::Refused { .. }) => outcome.counts.held_back += 1,
@@ -113,7 +113,7 @@ impl Market<'_> {
         &self.world.devices[person]
     }
 
-    fn ask(&self, payee: usize, amount_minor: u64) -> Result<Request> {
+    fn request_payment(&self, payee: usize, amount_minor: u64) -> Result<Request> {
         request(self.device(payee), amount_minor, "market")
     }
 
@@ -133,7 +133,7 @@ impl Market<'_> {
     /// Waits until every device in the village holds `entries` log entries and has the same digest.
     pub(super) fn converge(&self, entries: u64) -> Result<Duration> {
         let (took, seen) = wait_until(
-            || cores(self.world, self.present),
+            || replica_summaries(self.world, self.present),
             |seen| seen.iter().all(|(digest, held)| *held == entries && *digest == seen[0].0),
         )?;
         let name = self.village.name;
@@ -144,14 +144,14 @@ impl Market<'_> {
     }
 
     /// Makes the double-spending device `cheat` pay this village's scripted victim.
-    pub(super) fn cheat(&self, cheat: usize, amount_minor: u64) -> Result<Row> {
+    pub(super) fn double_spend(&self, cheat: usize, amount_minor: u64) -> Result<Row> {
         let person = self.village.cheated;
         let request = request(self.device(person), amount_minor, "two goats")?;
         pay(self.device(cheat), &request)
     }
 
     /// Returns the name of the double spender's victim in this village.
-    pub(super) fn cheated(&self) -> &str {
+    pub(super) fn victim_name(&self) -> &str {
         &self.script.people[self.village.cheated].name
     }
 }
@@ -168,11 +168,11 @@ pub(super) fn request(payee: &Device, amount_minor: u64, memo: &str) -> Result<R
 pub(super) fn pay(payer: &Device, request: &Request) -> Result<Row> {
     let body = json!({ "uri": request.uri });
     let signed: Signed = payer.client()?.post("/v1/payments", &body)?;
-    answer(payer, &signed.id)
+    wait_for_receipt(payer, &signed.id)
 }
 
 /// Polls a payment or refund until the payee has accepted or refused it.
-fn answer(device: &Device, id: &str) -> Result<Row> {
+fn wait_for_receipt(device: &Device, id: &str) -> Result<Row> {
     let begun = Instant::now();
     loop {
         let row: Row = device.client()?.get(&format!("/v1/payments/{id}"))?;
@@ -187,7 +187,7 @@ fn answer(device: &Device, id: &str) -> Result<Row> {
 }
 
 /// Returns the replica digest and entry count of each of `devices`.
-pub(super) fn cores(world: &World, devices: &[usize]) -> Result<Vec<(String, u64)>> {
+pub(super) fn replica_summaries(world: &World, devices: &[usize]) -> Result<Vec<(String, u64)>> {
     let core = |device: &usize| {
         let status = world.devices[*device].status()?;
         Ok((status.digest, status.entries))

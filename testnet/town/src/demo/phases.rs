@@ -2,8 +2,8 @@
 //! delivery of outcomes. Each waits for its expected result before the next starts.
 
 use super::Progress;
-use super::facts::{Facts, NodeLine};
-use super::market::{self, Market, Outcome, cores};
+use super::facts::{DemoResults, NodeLine};
+use super::market::{self, Market, Outcome, replica_summaries};
 use super::script::{
     BELOW_MINOR, CHEAT_LIMIT_MINOR, Counts, FIRST_BRANCH_MINOR, SECOND_BRANCH_MINOR, Script,
 };
@@ -32,7 +32,7 @@ pub(super) fn names(script: &Script) -> Vec<String> {
 pub(super) struct Run<'a> {
     pub(super) world: &'a mut World,
     pub(super) script: &'a Script,
-    pub(super) facts: &'a mut Facts,
+    pub(super) facts: &'a mut DemoResults,
     pub(super) expect: &'a mut Expectations,
     progress: &'a Progress,
     /// Bank account ids of the script's people, followed by the double spender's.
@@ -45,7 +45,7 @@ pub(super) struct Run<'a> {
 pub(super) fn run(
     world: &mut World,
     script: &Script,
-    facts: &mut Facts,
+    facts: &mut DemoResults,
     expect: &mut Expectations,
     progress: &Progress,
 ) -> Result<()> {
@@ -53,16 +53,16 @@ pub(super) fn run(
     let accounts = Vec::new();
     let mut run = Run { world, script, facts, expect, progress, accounts, cheat, clone: cheat };
     run.enrol()?;
-    run.part()?;
-    run.market()?;
-    run.courier()?;
-    run.bank()?;
-    run.outcomes()?;
-    run.end()
+    run.partition_villages()?;
+    run.run_markets()?;
+    run.run_courier_trips()?;
+    run.settle_at_bank()?;
+    run.deliver_outcomes()?;
+    run.reconnect_and_verify()
 }
 
 impl Run<'_> {
-    fn say(&self, line: &str) {
+    fn log_progress(&self, line: &str) {
         self.progress.say(line);
     }
 
@@ -85,7 +85,7 @@ impl Run<'_> {
     }
 
     fn enrol(&mut self) -> Result<()> {
-        self.say("enrolling devices: accounts, funds, grants");
+        self.log_progress("enrolling devices: accounts, funds, grants");
         let everybody: Vec<usize> = (0..self.world.devices.len()).collect();
         let moves: Vec<_> = everybody.iter().map(|device| (*device, TOWN)).collect();
         self.world.place(&moves, Some(TOWN))?;
@@ -104,7 +104,8 @@ impl Run<'_> {
         })?;
         self.expect.wait("everybody knows all grants: one digest", &1, || {
             let bank = world.gateway.status()?.digest;
-            let digests = cores(world, &everybody)?.into_iter().map(|(digest, _)| digest);
+            let digests =
+                replica_summaries(world, &everybody)?.into_iter().map(|(digest, _)| digest);
             Ok(digests.chain([bank]).collect::<BTreeSet<_>>().len())
         })?;
         Ok(())
@@ -112,7 +113,7 @@ impl Run<'_> {
 
     /// Disconnects the bank, has the double spender make one honest payment, clones its device, and
     /// partitions the two villages.
-    fn part(&mut self) -> Result<()> {
+    fn partition_villages(&mut self) -> Result<()> {
         let moves: Vec<_> = (0..self.world.devices.len()).map(|device| (device, ROAD)).collect();
         self.world.place(&moves, Some(Place::Nowhere))?;
         let (payee, payer) = (&self.world.devices[self.script.below], self.cheat);
@@ -124,9 +125,14 @@ impl Run<'_> {
         let everybody: Vec<usize> = (0..world.devices.len()).collect();
         let ones = vec![1; everybody.len()];
         self.expect.wait("all devices hold it before the partition", &ones, || {
-            Ok(cores(world, &everybody)?.into_iter().map(|(_, entries)| entries).collect())
+            Ok(replica_summaries(world, &everybody)?
+                .into_iter()
+                .map(|(_, entries)| entries)
+                .collect())
         })?;
-        self.say("Mallory's device is copied, including its keys; the villages go offline");
+        self.log_progress(
+            "Mallory's device is copied, including its keys; the villages go offline",
+        );
         self.world.turn_off(self.cheat)?;
         self.clone = self.world.clone_device(self.cheat, "Clone of Mallory")?;
         self.world.turn_on(self.cheat)?;
@@ -152,8 +158,8 @@ impl Run<'_> {
 
     /// Runs both villages' markets concurrently, then the double spend: two payments to different
     /// payees with the same sequence number.
-    fn market(&mut self) -> Result<()> {
-        self.say("market morning in both villages");
+    fn run_markets(&mut self) -> Result<()> {
+        self.log_progress("market morning in both villages");
         let present = [
             [self.people_of(0, true), vec![self.cheat]].concat(),
             [self.people_of(1, false), vec![self.clone]].concat(),
@@ -174,11 +180,11 @@ impl Run<'_> {
             })
         });
         for outcome in [one?, two?] {
-            note_market(self.facts, self.expect, outcome);
+            record_market(self.facts, self.expect, outcome);
         }
-        self.say("Mallory and the clone pay in both villages, with one sequence number");
-        let first = markets[0].cheat(self.cheat, FIRST_BRANCH_MINOR)?;
-        let second = markets[1].cheat(self.clone, SECOND_BRANCH_MINOR)?;
+        self.log_progress("Mallory and the clone pay in both villages, with one sequence number");
+        let first = markets[0].double_spend(self.cheat, FIRST_BRANCH_MINOR)?;
+        let second = markets[1].double_spend(self.clone, SECOND_BRANCH_MINOR)?;
         self.facts.equivocations.attempted = 1;
         let accepted = ["received"; 2].map(str::to_owned);
         let name = "both payees accept the double spend: neither can know";
@@ -194,7 +200,10 @@ impl Run<'_> {
             let entries = 2 + script.villages[at].counts().entries();
             market.converge(entries)?;
             let name = format!("{}: one digest, and entries as counted", market.village.name);
-            let seen = cores(world, &present[at])?.into_iter().map(|(_, entries)| entries).max();
+            let seen = replica_summaries(world, &present[at])?
+                .into_iter()
+                .map(|(_, entries)| entries)
+                .max();
             self.expect.equal(&name, &Some(entries), &seen);
             let name = format!("{}: everybody holds every payee's answer", market.village.name);
             self.expect.wait(&name, &vec![entries; present[at].len()], || {
@@ -203,11 +212,11 @@ impl Run<'_> {
                     .map(|device| Ok(world.devices[*device].status()?.cached))
                     .collect()
             })?;
-            self.say(&format!(
+            self.log_progress(&format!(
                 "{}: all {} devices hold {entries} entries and one digest; {} trusts Mallory",
                 market.village.name,
                 present[at].len(),
-                market.cheated()
+                market.victim_name()
             ));
         }
         Ok(())
@@ -215,11 +224,11 @@ impl Run<'_> {
 
     /// Moves the courier to the second village and back, which syncs the villages and exposes the
     /// double spend.
-    fn courier(&mut self) -> Result<()> {
+    fn run_courier_trips(&mut self) -> Result<()> {
         let total = self.script.counts().entries();
         for (village, from) in [(1, 0), (0, 1)] {
             let names = [village, from].map(|at| self.script.villages[at].name);
-            self.say(&format!("the courier walks from {} to {}", names[1], names[0]));
+            self.log_progress(&format!("the courier walks from {} to {}", names[1], names[0]));
             let begun = Instant::now();
             let (courier, place) = (self.script.courier(), self.place_of(village));
             self.world.place(&[(courier, place)], None)?;
@@ -257,10 +266,10 @@ impl Run<'_> {
         let world = &*self.world;
         let name = "before the bank is reached: one digest at all honest nodes";
         self.expect.wait(name, &1, || {
-            let digests = cores(world, &honest)?.into_iter().map(|(digest, _)| digest);
+            let digests = replica_summaries(world, &honest)?.into_iter().map(|(digest, _)| digest);
             Ok(digests.collect::<BTreeSet<_>>().len())
         })?;
-        let before = cores(world, &honest)?;
+        let before = replica_summaries(world, &honest)?;
         let bank = world.gateway.status()?;
         self.expect.equal("the bank has heard nothing yet", &(0, 0), &(bank.entries, bank.links));
         let agreed = before.iter().all(|(digest, held)| *digest == before[0].0 && *held == total);
@@ -279,8 +288,8 @@ impl Run<'_> {
     }
 
     /// Connects the courier to the gateway, and waits until the bank has decided every payment.
-    fn bank(&mut self) -> Result<()> {
-        self.say("the courier walks to the bank");
+    fn settle_at_bank(&mut self) -> Result<()> {
+        self.log_progress("the courier walks to the bank");
         let begun = Instant::now();
         self.world.place(&[(self.script.courier(), TOWN)], Some(TOWN))?;
         let Counts { accepted, refused, refunded, .. } = self.script.counts();
@@ -301,43 +310,46 @@ impl Run<'_> {
         let network = gateway.status()?.network.parse()?;
         self.expect.wait("the courier holds all settlement outcomes", &true, || {
             // Query this first: if no checkpoint is due, the records fetched next include them all.
-            let told = gateway.intake()?.checkpoint_due.is_none();
+            let all_signed = gateway.intake()?.checkpoint_due.is_none();
             let signed = checkpoints(gateway.client(), "/v1/records", &network)?;
             let held = checkpoints(courier.client()?, "/v1/export", &network)?;
             let (bank, own) = (gateway.status()?, courier.status()?);
             let same = bank.digest == own.digest && signed.is_subset(&held);
-            Ok(told && same && own.entries == 0 && bank.proofs.contains(&author))
+            Ok(all_signed && same && own.entries == 0 && bank.proofs.contains(&author))
         })?;
         let case: Case = gateway.client().get(&format!("/v1/cases/{author}"))?;
-        self.loss_rule(&case)
+        self.check_loss_rule(&case)
     }
 
     /// Delivers the settlement outcomes to both villages by courier, and to one offline villager by
     /// file export and import.
-    fn outcomes(&mut self) -> Result<()> {
+    fn deliver_outcomes(&mut self) -> Result<()> {
         let offline = self.script.villages[1].members.last().copied();
         let offline = offline.context("a village without people")?;
         self.world.place(&[(offline, Place::Nowhere)], Some(Place::Nowhere))?;
         for village in [0, 1] {
             let name = self.script.villages[village].name;
-            self.say(&format!("the courier walks to {name} with the outcomes"));
+            self.log_progress(&format!("the courier walks to {name} with the outcomes"));
             let (courier, place) = (self.script.courier(), self.place_of(village));
             self.world.place(&[(courier, place)], None)?;
             let mut people = self.people_of(village, true);
             people.retain(|person| *person != offline);
             let world = &*self.world;
             let known = format!("{name}: all devices know their payment outcomes");
-            self.expect.wait(&known, &0, || open_rows(world, &people))?;
+            self.expect.wait(&known, &0, || count_pending_payments(world, &people))?;
             let quiet = format!("{name}: one digest, nothing left to carry");
             self.expect.wait(&quiet, &(1, 0), || {
-                let cores = cores(world, &people)?;
+                let cores = replica_summaries(world, &people)?;
                 let digests: BTreeSet<_> = cores.iter().map(|(digest, _)| digest).collect();
                 Ok((digests.len(), cores.iter().map(|(_, entries)| entries).sum::<u64>()))
             })?;
         }
         let neighbour = self.script.villages[1].members.first().copied().unwrap_or(offline);
         let [from, to] = [neighbour, offline].map(|person| &self.world.devices[person]);
-        self.say(&format!("{} is out of radio range and gets a file from {}", to.name, from.name));
+        self.log_progress(&format!(
+            "{} is out of radio range and gets a file from {}",
+            to.name, from.name
+        ));
         let file = from.client()?.read("/v1/export")?;
         let imported: Imported = to.client()?.write("/v1/import", &file)?;
         let took = (true, 0);
@@ -346,17 +358,17 @@ impl Run<'_> {
         let world = &*self.world;
         let pair = [neighbour, offline];
         self.expect.wait("sneakernet: one digest without a link", &(1, 0, 0), || {
-            let digests: BTreeSet<_> = cores(world, &pair)?.into_iter().collect();
+            let digests: BTreeSet<_> = replica_summaries(world, &pair)?.into_iter().collect();
             let links = world.devices[offline].status()?.links;
-            Ok((digests.len(), open_rows(world, &[offline])?, links))
+            Ok((digests.len(), count_pending_payments(world, &[offline])?, links))
         })?;
         Ok(())
     }
 
     /// Reconnects all honest nodes and the gateway, then checks that they converge and that the
     /// bank's balances match the script.
-    fn end(&mut self) -> Result<()> {
-        self.say("reconnecting all nodes and auditing the bank");
+    fn reconnect_and_verify(&mut self) -> Result<()> {
+        self.log_progress("reconnecting all nodes and auditing the bank");
         let honest = self.honest();
         let mut moves: Vec<_> = honest.iter().map(|person| (*person, TOWN)).collect();
         moves.extend([(self.cheat, Place::Nowhere), (self.clone, Place::Nowhere)]);
@@ -367,7 +379,7 @@ impl Run<'_> {
         let name = "in the end: one digest at all honest nodes and the gateway, no entry left";
         let agreed = self.expect.wait(name, &(1, 0), || {
             let bank = world.gateway.status()?;
-            last = cores(world, &honest)?;
+            last = replica_summaries(world, &honest)?;
             last.push((bank.digest, bank.entries));
             let digests: BTreeSet<_> = last.iter().map(|(digest, _)| digest).collect();
             Ok((digests.len(), last.iter().map(|(_, entries)| entries).sum::<u64>()))
@@ -388,12 +400,12 @@ impl Run<'_> {
         self.expect.equal("nobody else is accused", &holders, &others);
         let stopped = statuses.iter().filter(|status| status.stopped).count();
         self.expect.equal("no honest device has stopped", &0, &stopped);
-        self.histories()?;
-        self.books()
+        self.check_histories()?;
+        self.check_journal()
     }
 }
 
-fn note_market(facts: &mut Facts, expect: &mut Expectations, outcome: Outcome) {
+fn record_market(facts: &mut DemoResults, expect: &mut Expectations, outcome: Outcome) {
     let Counts { made, accepted, refused, refunded, held_back } = outcome.counts;
     facts.payments.made += made;
     facts.payments.accepted += accepted;
@@ -413,7 +425,7 @@ fn checkpoints(client: &Client, path: &str, network: &NetworkId) -> Result<BTree
 }
 
 /// Counts the payments in these people's histories that still await an outcome.
-fn open_rows(world: &World, people: &[usize]) -> Result<usize> {
+fn count_pending_payments(world: &World, people: &[usize]) -> Result<usize> {
     let mut open = 0;
     for person in people {
         let rows = world.devices[*person].history()?.payments;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// for a refund.
 const PAYMENTS_EACH: usize = 9;
 /// Number of requests per village that are paid twice. The payee must refuse the second payment.
-const TWICE_PER_VILLAGE: usize = 2;
+const DUPLICATES_PER_VILLAGE: usize = 2;
 /// Number of villagers per village who refund a payment.
 const REFUNDS_PER_VILLAGE: usize = 3;
 /// Number of payments that the courier makes in its home village.
@@ -174,11 +174,11 @@ pub struct Script {
 impl Script {
     /// Generates a script from `seed`, with the villagers split evenly between the two villages.
     pub fn new(seed: u64, villagers: usize) -> Self {
-        let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed));
+        let mut rng = ScriptRng(ChaCha8Rng::seed_from_u64(seed));
         let mut people: Vec<Person> = (0..=villagers)
             .map(|at| {
-                let limit_minor = dice.between(8, 16) * 100 * MAJOR;
-                let fund_minor = limit_minor + dice.between(1, 40) * 50 * MAJOR;
+                let limit_minor = rng.between(8, 16) * 100 * MAJOR;
+                let fund_minor = limit_minor + rng.between(1, 40) * 50 * MAJOR;
                 Person { name: name(at), fund_minor, limit_minor }
             })
             .collect();
@@ -188,12 +188,12 @@ impl Script {
         let half = villagers / 2;
         let first: Vec<usize> = (0..half).collect();
         let second: Vec<usize> = (half..villagers).collect();
-        let morning = acts(&mut dice, &people, &first, Some(villagers));
-        let below = dice.choose(&first);
-        let cheated = dice.choose(&first);
+        let morning = generate_actions(&mut rng, &people, &first, Some(villagers));
+        let below = rng.choose(&first);
+        let cheated = rng.choose(&first);
         let one = Village { name: "Anandpur", members: first, acts: morning, cheated };
-        let acts = acts(&mut dice, &people, &second, None);
-        let cheated = dice.choose(&second);
+        let acts = generate_actions(&mut rng, &people, &second, None);
+        let cheated = rng.choose(&second);
         let two = Village { name: "Bilaspur", members: second, acts, cheated };
         Self { people, villages: [one, two], below }
     }
@@ -253,27 +253,32 @@ fn name(at: usize) -> String {
 
 /// Generates a village's actions: shuffled payments, including requests that are paid twice, then
 /// refunds, and finally one attempt to overspend.
-fn acts(dice: &mut Dice, people: &[Person], members: &[usize], courier: Option<usize>) -> Vec<Act> {
+fn generate_actions(
+    rng: &mut ScriptRng,
+    people: &[Person],
+    members: &[usize],
+    courier: Option<usize>,
+) -> Vec<Act> {
     let each = |payments: usize| move |person: usize| std::iter::repeat_n(person, payments);
     let mut payers: Vec<usize> = members.iter().copied().flat_map(each(PAYMENTS_EACH)).collect();
     payers.extend(courier.into_iter().flat_map(each(COURIER_PAYMENTS)));
-    dice.shuffle(&mut payers);
+    rng.shuffle(&mut payers);
     let mut acts = Vec::new();
-    for _ in 0..TWICE_PER_VILLAGE {
+    for _ in 0..DUPLICATES_PER_VILLAGE {
         let Some(first) = payers.pop() else { break };
         let Some(at) = payers.iter().rposition(|second| *second != first) else { break };
         let second = payers.remove(at);
-        let payee = dice.other(members, &[first, second]);
-        acts.push(Act::PayTwice { first, second, payee, amount_minor: dice.price() });
+        let payee = rng.choose_except(members, &[first, second]);
+        acts.push(Act::PayTwice { first, second, payee, amount_minor: rng.price() });
     }
     for payer in payers {
-        let payee = dice.other(members, &[payer]);
-        acts.push(Act::Pay { payer, payee, amount_minor: dice.price() });
+        let payee = rng.choose_except(members, &[payer]);
+        acts.push(Act::Pay { payer, payee, amount_minor: rng.price() });
     }
-    dice.shuffle(&mut acts);
-    add_refunds(dice, &mut acts);
-    let payer = dice.choose(members);
-    let payee = dice.other(members, &[payer]);
+    rng.shuffle(&mut acts);
+    add_refunds(rng, &mut acts);
+    let payer = rng.choose(members);
+    let payee = rng.choose_except(members, &[payer]);
     // Exceeds the cap: once a payer has unsettled entries, payees accept at most 90% of its limit.
     let amount_minor = people[payer].limit_minor / 100 * 95;
     acts.push(Act::HoldBack { payer, payee, amount_minor });
@@ -281,7 +286,7 @@ fn acts(dice: &mut Dice, people: &[Person], members: &[usize], courier: Option<u
 }
 
 /// Appends refunds by randomly chosen payees, at most one each.
-fn add_refunds(dice: &mut Dice, acts: &mut Vec<Act>) {
+fn add_refunds(rng: &mut ScriptRng, acts: &mut Vec<Act>) {
     let mut paid: BTreeMap<usize, Vec<(usize, u64)>> = BTreeMap::new();
     for (at, act) in acts.iter().enumerate() {
         if let Act::Pay { payee, amount_minor, .. } = act {
@@ -289,10 +294,10 @@ fn add_refunds(dice: &mut Dice, acts: &mut Vec<Act>) {
         }
     }
     let mut payees: Vec<usize> = paid.keys().copied().collect();
-    dice.shuffle(&mut payees);
+    rng.shuffle(&mut payees);
     for (turn, payee) in payees.into_iter().take(REFUNDS_PER_VILLAGE).enumerate() {
         let received = &paid[&payee];
-        let (of, amount) = received[dice.index(received.len())];
+        let (of, amount) = received[rng.index(received.len())];
         // Alternate between full and half refunds.
         let amount_minor = if turn % 2 == 0 { amount } else { amount / 2 };
         acts.push(Act::Refund { of, amount_minor });
@@ -300,9 +305,9 @@ fn add_refunds(dice: &mut Dice, acts: &mut Vec<Act>) {
 }
 
 /// Seeded PRNG for script generation.
-struct Dice(ChaCha8Rng);
+struct ScriptRng(ChaCha8Rng);
 
-impl Dice {
+impl ScriptRng {
     /// Returns a random number in `low..=high`.
     fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.0.next_u64() % (high - low + 1)
@@ -322,7 +327,7 @@ impl Dice {
         from[self.index(from.len())]
     }
 
-    fn other(&mut self, from: &[usize], not: &[usize]) -> usize {
+    fn choose_except(&mut self, from: &[usize], not: &[usize]) -> usize {
         let left: Vec<usize> = from.iter().copied().filter(|one| !not.contains(one)).collect();
         self.choose(&left)
     }
@@ -339,25 +344,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_seed_makes_one_script() {
+    fn script_is_deterministic_per_seed() {
         assert_eq!(Script::new(7, 12), Script::new(7, 12));
         assert_ne!(Script::new(7, 12), Script::new(8, 12));
     }
 
     #[test]
-    fn every_script_has_what_a_morning_needs_and_breaks_no_grant() {
+    fn scripts_cover_all_actions_within_spending_limits() {
         for seed in 0..200 {
             for villagers in [12, 13, 20] {
-                check(&Script::new(seed, villagers));
+                assert_script_is_valid(&Script::new(seed, villagers));
             }
         }
     }
 
-    fn check(script: &Script) {
+    fn assert_script_is_valid(script: &Script) {
         let counts = script.counts();
         assert!(counts.made >= 100, "{counts:?}");
         assert_eq!(counts.made, counts.accepted + counts.refused);
-        let [twice, refunds] = [TWICE_PER_VILLAGE, REFUNDS_PER_VILLAGE].map(|each| 2 * each as u64);
+        let [twice, refunds] =
+            [DUPLICATES_PER_VILLAGE, REFUNDS_PER_VILLAGE].map(|each| 2 * each as u64);
         assert_eq!((counts.refused, counts.refunded, counts.held_back), (twice, refunds, 2));
         let mut entries = vec![0_u64; script.people.len()];
         let mut spent = vec![0_u64; script.people.len()];

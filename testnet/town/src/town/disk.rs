@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 /// Python script that waits for a line on stdin, then issues `EXT4_IOC_SHUTDOWN` with
 /// `EXT4_GOING_FLAGS_NOLOGFLUSH`.
-const CUT: &str = "import fcntl, os, struct, sys
+const POWER_CUT_SCRIPT: &str = "import fcntl, os, struct, sys
 fd = os.open(sys.argv[1], os.O_RDONLY)
 print('ready', flush=True)
 sys.stdin.readline()
@@ -60,7 +60,11 @@ impl Disk {
     /// Fails if `python3` is missing or cannot open the file system.
     pub fn cutter(&self) -> Result<Cutter> {
         let mut command = Command::new("python3");
-        command.args(["-c", CUT]).arg(&self.root).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command
+            .args(["-c", POWER_CUT_SCRIPT])
+            .arg(&self.root)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         let mut child = command.spawn().context("a power cut needs python3, to make an ioctl")?;
         let mut line = [0; 6];
         if let Some(output) = child.stdout.as_mut() {
@@ -169,6 +173,6 @@ fn run(program: &str, arguments: &[&Path]) -> Result<()> {
     if output.status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    bail!("the test disk needs root, a loop device and e2fsprogs: {program}: {}", said.trim())
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    bail!("the test disk needs root, a loop device and e2fsprogs: {program}: {}", stderr.trim())
 }

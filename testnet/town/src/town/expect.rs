@@ -60,15 +60,23 @@ impl Expectations {
 
     /// Records a check that `measured <= limit`.
     pub fn at_most(&mut self, name: impl Into<String>, measured: u64, limit: u64) {
-        self.measured(name.into(), ("at most", measured <= limit), Measure { measured, limit });
+        self.record_threshold(
+            name.into(),
+            ("at most", measured <= limit),
+            Measure { measured, limit },
+        );
     }
 
     /// Records a check that `measured >= limit`.
     pub fn at_least(&mut self, name: impl Into<String>, measured: u64, limit: u64) {
-        self.measured(name.into(), ("at least", measured >= limit), Measure { measured, limit });
+        self.record_threshold(
+            name.into(),
+            ("at least", measured >= limit),
+            Measure { measured, limit },
+        );
     }
 
-    fn measured(&mut self, name: String, (most, held): (&str, bool), measure: Measure) {
+    fn record_threshold(&mut self, name: String, (most, held): (&str, bool), measure: Measure) {
         let Measure { measured, limit } = measure;
         let (expected, seen) = (format!("{most} {limit}"), measured.to_string());
         self.all.push(Expectation { name, expected, seen, held, measure: Some(measure) });
@@ -150,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waiting_looks_until_it_holds() {
+    fn wait_polls_until_expected_value() {
         let mut expectations = Expectations::default();
         let mut looks = 0;
         let counted = expectations.wait("three looks", &3, || {

@@ -19,9 +19,9 @@ use tempfile::TempDir;
 use tokio_postgres::{Client, Config, NoTls};
 
 /// Environment variable that overrides the directory of PostgreSQL's server programs.
-const BINARIES: &str = "HUNDI_POSTGRES_BIN";
+const BIN_DIR_VARIABLE: &str = "HUNDI_POSTGRES_BIN";
 /// Debian's PostgreSQL installation root, with one subdirectory per version.
-const DEBIAN: &str = "/usr/lib/postgresql";
+const DEBIAN_ROOT: &str = "/usr/lib/postgresql";
 /// The required server programs. With only the development packages installed, `pg_config` names a
 /// directory that has neither.
 const PROGRAMS: [&str; 2] = ["initdb", "postgres"];
@@ -65,7 +65,7 @@ impl Server {
     /// cannot access the directory.
     pub fn start(dir: Option<&Path>) -> Result<Self> {
         let binaries = server_binaries()?;
-        let user = unprivileged()?;
+        let user = unprivileged_user()?;
         let mut builder = tempfile::Builder::new();
         // Keep the directory private: anyone who can open the socket is a database superuser.
         let builder = builder.prefix("hundi-pg-").permissions(Permissions::from_mode(0o700));
@@ -81,12 +81,12 @@ impl Server {
         if let Some(User { uid, gid }) = user {
             chown(dir.path(), Some(uid), Some(gid))
                 .context("cannot change the directory's owner")?;
-            check_open(dir.path())?;
+            check_traversable(dir.path())?;
         }
         let mut initdb = command(&binaries.join("initdb"), user, dir.path())?;
         initdb.args(["-D", "data", "-A", "trust", "-U", USER, "--no-locale", "-E", "UTF8", "-N"]);
         let status = initdb.status().context("cannot start initdb")?;
-        ensure!(status.success(), "initdb failed: {}", tail(&log(dir.path())));
+        ensure!(status.success(), "initdb failed: {}", tail(&log_path(dir.path())));
         // Disable TCP in the config file rather than on the command line, so that a test can enable
         // it.
         let settings =
@@ -98,7 +98,7 @@ impl Server {
         let postmaster = spawn(&postgres, user, dir.path())?;
         let mut server = Self { postmaster, postgres, user, dir };
         if !server.wait_until_ready()? {
-            bail!("PostgreSQL does not start: {}", tail(&log(server.dir.path())));
+            bail!("PostgreSQL does not start: {}", tail(&log_path(server.dir.path())));
         }
         Ok(server)
     }
@@ -157,7 +157,7 @@ impl Server {
             // Retry: PostgreSQL refuses to start while a process of the killed server is still
             // alive.
             if Instant::now() > deadline {
-                bail!("PostgreSQL does not start again: {}", tail(&log(self.dir.path())));
+                bail!("PostgreSQL does not start again: {}", tail(&log_path(self.dir.path())));
             }
             pause()?;
         }
@@ -171,7 +171,7 @@ impl Server {
                 return Ok(false);
             }
             if Instant::now() > deadline {
-                bail!("PostgreSQL does not answer: {}", tail(&log(self.dir.path())));
+                bail!("PostgreSQL does not answer: {}", tail(&log_path(self.dir.path())));
             }
             pause()?;
         }
@@ -224,7 +224,7 @@ fn spawn(postgres: &Path, user: Option<User>, dir: &Path) -> Result<Child> {
 
 /// Builds a command that runs a PostgreSQL program as `user` in `dir`, with its output in the log.
 fn command(program: &Path, user: Option<User>, dir: &Path) -> Result<Command> {
-    let open = OpenOptions::new().create(true).append(true).open(log(dir));
+    let open = OpenOptions::new().create(true).append(true).open(log_path(dir));
     let output: File = open.context("cannot write PostgreSQL's log")?;
     let errors = output.try_clone().context("cannot write PostgreSQL's log")?;
     let mut command = Command::new(program);
@@ -237,13 +237,13 @@ fn command(program: &Path, user: Option<User>, dir: &Path) -> Result<Command> {
     Ok(command)
 }
 
-fn log(dir: &Path) -> PathBuf {
+fn log_path(dir: &Path) -> PathBuf {
     dir.join("log")
 }
 
 /// Finds the directory of PostgreSQL's server programs.
 pub(crate) fn server_binaries() -> Result<PathBuf> {
-    find_binaries(std::env::var_os(BINARIES).as_deref())
+    find_binaries(std::env::var_os(BIN_DIR_VARIABLE).as_deref())
 }
 
 /// Returns the directory of the server programs: `named` if given, otherwise the one that
@@ -252,24 +252,24 @@ fn find_binaries(named: Option<&OsStr>) -> Result<PathBuf> {
     let all = |dir: &PathBuf| PROGRAMS.iter().all(|program| dir.join(program).is_file());
     let found = match named {
         Some(dir) => Some(PathBuf::from(dir)).filter(all),
-        None => configured().filter(all).or_else(|| debian().into_iter().find(all)),
+        None => pg_config_bin_dir().filter(all).or_else(|| debian_bin_dirs().into_iter().find(all)),
     };
     found.with_context(|| {
         format!(
             "there is no PostgreSQL server here: install it (Debian's package is `postgresql`), or \
-             name the directory of its `initdb` and `postgres` in {BINARIES}"
+             name the directory of its `initdb` and `postgres` in {BIN_DIR_VARIABLE}"
         )
     })
 }
 
-fn configured() -> Option<PathBuf> {
+fn pg_config_bin_dir() -> Option<PathBuf> {
     let output = Command::new("pg_config").arg("--bindir").output().ok()?;
     Some(PathBuf::from(String::from_utf8(output.stdout).ok()?.trim()))
 }
 
 /// Returns the `bin` directories of Debian's PostgreSQL installations, newest version first.
-fn debian() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(DEBIAN).into_iter().flatten().flatten();
+fn debian_bin_dirs() -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(DEBIAN_ROOT).into_iter().flatten().flatten();
     let version = |path: &PathBuf| path.file_name()?.to_str()?.parse::<u32>().ok();
     let mut dirs: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     dirs.sort_unstable_by_key(|path| std::cmp::Reverse(version(path)));
@@ -277,7 +277,7 @@ fn debian() -> Vec<PathBuf> {
 }
 
 /// Returns the user to run the server as, or `None` if this process is not root.
-pub(crate) fn unprivileged() -> Result<Option<User>> {
+pub(crate) fn unprivileged_user() -> Result<Option<User>> {
     if !geteuid().is_root() {
         return Ok(None);
     }
@@ -294,7 +294,7 @@ fn user_named(users: &str, name: &str) -> Option<User> {
 }
 
 /// Checks that all users can traverse every ancestor of `dir`.
-pub(crate) fn check_open(dir: &Path) -> Result<()> {
+pub(crate) fn check_traversable(dir: &Path) -> Result<()> {
     for above in dir.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()) {
         let mode = above.metadata().with_context(|| format!("{}", above.display()))?.mode();
         ensure!(
@@ -312,21 +312,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_are_found_by_their_whole_name() {
+    fn user_lookup_requires_exact_name() {
         let users = "root:x:0:0::/root:/bin/sh\nnobody2:x:7:7::/:\nnobody:x:65534:65533::/:\n";
         assert_eq!(user_named(users, "nobody"), Some(User { uid: 65_534, gid: 65_533 }));
         assert_eq!(user_named(users, "postgres"), None);
     }
 
     #[test]
-    fn who_lacks_it_is_told_what_to_install() {
+    fn missing_postgres_error_names_package() {
         let empty = tempfile::tempdir().unwrap();
         let error = find_binaries(Some(empty.path().as_os_str())).unwrap_err().to_string();
-        assert!(error.contains("`postgresql`") && error.contains(BINARIES), "{error}");
+        assert!(error.contains("`postgresql`") && error.contains(BIN_DIR_VARIABLE), "{error}");
     }
 
     #[test]
-    fn the_file_of_a_killed_server_says_nothing_about_the_next() {
+    fn readiness_check_ignores_stale_pid_file() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("postmaster.pid");
         let write = |status| std::fs::write(&file, format!("12\na\nb\nc\nd\ne\nf\n{status} \n"));

@@ -56,8 +56,8 @@ pub fn run_json<T: DeserializeOwned>(program: &Path, dir: &Path, args: &[&str]) 
     command.arg("--dir").arg(dir).arg("--json").args(args).stdin(Stdio::null());
     let output = command.output().with_context(|| format!("cannot start {}", program.display()))?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
-        bail!("{} {} failed: {}", program.display(), args.join(" "), said.trim());
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        bail!("{} {} failed: {}", program.display(), args.join(" "), stderr.trim());
     }
     serde_json::from_slice(&output.stdout)
         .with_context(|| format!("{} printed invalid JSON", program.display()))
@@ -136,7 +136,7 @@ impl Process {
     /// # Errors
     /// Fails if the process cannot be killed or reaped.
     pub fn end(&mut self) -> Result<()> {
-        end(&mut self.child)
+        kill_and_reap(&mut self.child)
     }
 
     /// Returns the exit status, or `None` if the process is still running.
@@ -184,7 +184,7 @@ impl Drop for Process {
     }
 }
 
-fn end(child: &mut Child) -> Result<()> {
+fn kill_and_reap(child: &mut Child) -> Result<()> {
     child.kill().context("cannot kill a process")?;
     child.wait().context("cannot wait for a process")?;
     Ok(())
@@ -246,7 +246,7 @@ impl Drop for Starting {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
             // Ignore errors, which mean that the process has already exited.
-            drop(end(child));
+            drop(kill_and_reap(child));
         }
     }
 }

@@ -37,17 +37,18 @@ impl Report {
     /// Renders the report as Markdown. `plot` is the path of an image to show above the tables.
     pub fn to_markdown(&self, plot: Option<&str>) -> String {
         let picture = plot.map(|file| format!("![The curves of this run]({file})\n\n"));
-        let tables = self.shown().iter().map(Table::to_markdown).collect::<Vec<_>>().join("\n");
-        format!("{}{tables}\n{}\n", picture.unwrap_or_default(), self.verdict())
+        let tables =
+            self.visible_tables().iter().map(Table::to_markdown).collect::<Vec<_>>().join("\n");
+        format!("{}{tables}\n{}\n", picture.unwrap_or_default(), self.summary_line())
     }
 
     /// Returns the non-empty tables, starting with one for the scalar result fields.
-    fn shown(&self) -> Vec<Table> {
+    fn visible_tables(&self) -> Vec<Table> {
         let alone = Table::of_fields("", &self.facts);
         [alone].into_iter().chain(self.tables.clone()).filter(|it| !it.rows.is_empty()).collect()
     }
 
-    fn verdict(&self) -> String {
+    fn summary_line(&self) -> String {
         let seconds = self.elapsed_ms / 1_000;
         match self.expectations.all() {
             [] => format!("It took {seconds} s."),
@@ -58,8 +59,8 @@ impl Report {
 
 impl Display for Report {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.shown().iter().try_for_each(|table| writeln!(out, "{table}"))?;
-        write!(out, "{}", self.verdict())
+        self.visible_tables().iter().try_for_each(|table| writeln!(out, "{table}"))?;
+        write!(out, "{}", self.summary_line())
     }
 }
 
@@ -91,7 +92,7 @@ impl Table {
     pub fn of_list(title: &str, list: &Value, columns: &[&str]) -> Self {
         let named = |column: &&str| match column.split_once(" as ") {
             Some((path, name)) => (path.to_owned(), name.to_owned()),
-            None => ((*column).to_owned(), words(column)),
+            None => ((*column).to_owned(), field_label(column)),
         };
         let (paths, names): (Vec<String>, Vec<String>) = columns.iter().map(named).unzip();
         let cells = |row: &Value| -> Vec<String> {
@@ -110,7 +111,7 @@ impl Table {
     pub fn of_fields(title: &str, object: &Value) -> Self {
         let fields = object.as_object().into_iter().flatten();
         let alone = fields.filter(|(_, value)| !value.is_object() && !value.is_array());
-        let rows = alone.map(|(name, value)| vec![words(name), cell(Some(value))]).collect();
+        let rows = alone.map(|(name, value)| vec![field_label(name), cell(Some(value))]).collect();
         Self { title: title.to_owned(), columns: vec![String::new(); 2], rows }
     }
 
@@ -155,7 +156,7 @@ fn is_number(cell: &str) -> bool {
 }
 
 /// Converts a JSON field name or path to a label, replacing `_` and `/` with spaces.
-fn words(name: &str) -> String {
+fn field_label(name: &str) -> String {
     name.replace(['_', '/'], " ")
 }
 
@@ -175,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn facts_are_shown_to_programs_and_people() {
+    fn report_renders_text_json_and_markdown() {
         let facts = json!({ "seed": 7, "rows": [
             { "name": "wide", "ms": [5, 12], "per_s": 1.5 }, { "name": "x", "ms": [1_000, null] },
         ] });

@@ -63,7 +63,7 @@ impl Device {
     /// # Errors
     /// Fails if the device is off or the request fails.
     pub fn status(&self) -> Result<Status> {
-        self.ask("/v1/status")
+        self.get_json("/v1/status")
     }
 
     /// Fetches the device's payment history.
@@ -71,7 +71,7 @@ impl Device {
     /// # Errors
     /// Fails if the device is off or the request fails.
     pub fn history(&self) -> Result<History> {
-        self.ask("/v1/history")
+        self.get_json("/v1/history")
     }
 
     /// Fetches the device's offline balance.
@@ -79,10 +79,10 @@ impl Device {
     /// # Errors
     /// Fails if the device is off or the request fails.
     pub fn balance(&self) -> Result<Balance> {
-        self.ask("/v1/balance")
+        self.get_json("/v1/balance")
     }
 
-    fn ask<T: serde::de::DeserializeOwned>(&self, path: &str) -> Result<T> {
+    fn get_json<T: serde::de::DeserializeOwned>(&self, path: &str) -> Result<T> {
         self.client()?.get(path).with_context(|| format!("{}: GET {path} failed", self.name))
     }
 }
@@ -208,7 +208,7 @@ impl World {
         let args = ["init", "--network", "demo", "--bank", "1", "--name", "Sahakari Bank"];
         let genesis: Genesis = run_json(&binaries.gateway, &bank, &args)?;
         let gateway =
-            Starting::begin(&binaries.gateway, &bank, &log(dir, "gateway"), &run_args(None))?;
+            Starting::begin(&binaries.gateway, &bank, &log_path(dir, "gateway"), &run_args(None))?;
         let mut starting = Vec::new();
         for (at, name) in names.iter().enumerate() {
             let label = label(at, name);
@@ -217,7 +217,7 @@ impl World {
             let args = ["init", "--genesis", &genesis, "--bank", "1"];
             let identity: Identity = run_json(&binaries.hundi, &home, &args)?;
             let run = [&run_args(None)[..], device_args].concat();
-            let process = Starting::begin(&binaries.hundi, &home, &log(dir, &label), &run)?;
+            let process = Starting::begin(&binaries.hundi, &home, &log_path(dir, &label), &run)?;
             starting.push((name.clone(), home, identity, process));
         }
         let process = gateway.finish()?;
@@ -244,22 +244,23 @@ impl World {
             self.devices[*device].place = *place;
         }
         self.gateway.place = gateway.unwrap_or(self.gateway.place);
-        self.tell_devices()?;
-        let list = json!({ "reach": self.reached(self.gateway.place, self.gateway.address) });
+        self.update_device_allowlists()?;
+        let list =
+            json!({ "reach": self.reachable_peers(self.gateway.place, self.gateway.address) });
         let _taken: serde_json::Value = self.gateway.client().post("/v1/reach", &list)?;
         Ok(())
     }
 
-    fn tell_devices(&self) -> Result<()> {
+    fn update_device_allowlists(&self) -> Result<()> {
         for device in self.devices.iter().filter(|device| device.process.is_some()) {
-            let list = json!({ "reach": self.reached(device.place, device.address) });
+            let list = json!({ "reach": self.reachable_peers(device.place, device.address) });
             let _taken: serde_json::Value = device.client()?.post("/v1/reach", &list)?;
         }
         Ok(())
     }
 
     /// Returns the addresses of the nodes at `place`, excluding `own` and devices that are off.
-    fn reached(&self, place: Place, own: SocketAddr) -> Vec<SocketAddr> {
+    fn reachable_peers(&self, place: Place, own: SocketAddr) -> Vec<SocketAddr> {
         let on = self.devices.iter().filter(|device| device.process.is_some());
         let everybody = on.map(|device| (device.place, device.address));
         let everybody = everybody.chain([(self.gateway.place, self.gateway.address)]);
@@ -276,7 +277,7 @@ impl World {
         for (device, place) in moves {
             self.devices[*device].place = *place;
         }
-        self.tell_devices()
+        self.update_device_allowlists()
     }
 
     /// Shuts a device down gracefully.
@@ -302,7 +303,7 @@ impl World {
     /// Fails if the device does not start.
     pub fn turn_on(&mut self, device: usize) -> Result<()> {
         let Device { name, dir, address, .. } = &self.devices[device];
-        let log = log(&self.dir, &label(device, name));
+        let log = log_path(&self.dir, &label(device, name));
         let run = [&run_args(Some(*address))[..], &self.device_args].concat();
         let process = Process::start(&self.binaries.hundi, dir, &log, &run)?;
         self.devices[device].process = Some(process);
@@ -317,7 +318,7 @@ impl World {
     pub fn turn_on_gateway(&mut self) -> Result<()> {
         let Gateway { dir, address, process, .. } = &mut self.gateway;
         process.end()?;
-        let log = log(&self.dir, "gateway");
+        let log = log_path(&self.dir, "gateway");
         *process = Process::start(&self.binaries.gateway, dir, &log, &run_args(Some(*address)))?;
         Ok(())
     }
@@ -343,7 +344,7 @@ impl World {
         let original = &self.devices[device];
         copy_dir(&original.dir, &home)?;
         let identity = original.identity.clone();
-        let log = log(&self.dir, &label);
+        let log = log_path(&self.dir, &label);
         let run = [&run_args(None)[..], &self.device_args].concat();
         let process = Process::start(&self.binaries.hundi, &home, &log, &run)?;
         let address = first_listening(process.client())?;
@@ -393,7 +394,7 @@ pub fn own_address() -> SocketAddr {
     free.unwrap_or(SocketAddr::from(([127, 0, 0, 1], 0)))
 }
 
-fn log(dir: &Path, label: &str) -> PathBuf {
+fn log_path(dir: &Path, label: &str) -> PathBuf {
     dir.join("logs").join(format!("{label}.log"))
 }
 

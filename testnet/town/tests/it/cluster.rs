@@ -10,16 +10,16 @@ use std::process::{Command, Stdio};
 const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-town");
 
 #[test]
-fn missing_packages_are_named() {
+fn missing_packages_are_listed_in_error() {
     let output = Command::new(PROGRAM).arg("cluster").env("PATH", "/nonexistent").output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(3), "{said}");
-    assert!(said.contains("etcd-server python3-etcd patroni"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(3), "{stderr}");
+    assert!(stderr.contains("etcd-server python3-etcd patroni"), "{stderr}");
 }
 
 #[test]
 #[ignore = "failover: needs patroni, shell-tools"]
-fn the_printed_commands_work_and_an_interrupt_leaves_nothing_behind() {
+fn example_commands_work_and_interrupt_cleans_up() {
     let temporary = tempfile::tempdir().unwrap();
     // Under root, the databases run as another user.
     std::fs::set_permissions(temporary.path(), Permissions::from_mode(0o711)).unwrap();

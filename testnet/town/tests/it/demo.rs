@@ -7,7 +7,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-town");
 
 #[test]
 #[ignore = "long: the whole demo, which the test command runs besides"]
-fn two_villages_a_cheat_and_a_bank_end_as_the_script_says() {
+fn demo_settles_payments_and_detects_double_spend() {
     let output = Command::new(PROGRAM).args(["demo", "--json", "--seed", "11"]).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{progress}\n{}", String::from_utf8_lossy(&output.stdout));
@@ -40,7 +40,7 @@ fn two_villages_a_cheat_and_a_bank_end_as_the_script_says() {
 }
 
 #[test]
-fn wrong_usage_is_told_from_what_does_not_hold() {
+fn usage_and_setup_errors_have_distinct_exit_codes() {
     let run = |args: &[&str]| Command::new(PROGRAM).args(args).output().unwrap().status.code();
     assert_eq!(run(&["demo", "--nodes", "3"]), Some(2));
     let full = tempfile::tempdir().unwrap();

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 #[test]
-fn try_stops_on_a_signal_and_removes_its_files() {
+fn playground_exits_on_signal_and_removes_files() {
     for signal in [Signal::TERM, Signal::INT, Signal::HUP] {
         let temporary = tempfile::tempdir().unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-town"));

@@ -55,7 +55,9 @@ async fn goodput(adapters: [&str; 2]) -> anyhow::Result<Value> {
         let raw = raw.with_context(|| format!("{bearer}, by BlueZ alone"))?;
         let arrived = raw.iter().map(|transfer| transfer.bytes).min();
         let raw = median(raw.iter().map(|transfer| rate(transfer.bytes, transfer.took)).collect());
-        let ours = driven(adapters, channels).await.with_context(|| format!("{bearer}, driven"))?;
+        let ours = driver_throughput(adapters, channels)
+            .await
+            .with_context(|| format!("{bearer}, driven"))?;
         figures.insert(
             bearer.to_owned(),
             json!({
@@ -68,7 +70,7 @@ async fn goodput(adapters: [&str; 2]) -> anyhow::Result<Value> {
 }
 
 /// Returns the driver's median throughput from central to peripheral, in bytes per second.
-async fn driven([left, right]: [&str; 2], channels: bool) -> anyhow::Result<u128> {
+async fn driver_throughput([left, right]: [&str; 2], channels: bool) -> anyhow::Result<u128> {
     let mut left = Node::start(left, channels, 1).await?;
     let mut right = Node::start(right, channels, 2).await?;
     let links = tokio::join!(left.link(), right.link());

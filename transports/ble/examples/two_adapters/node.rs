@@ -8,7 +8,7 @@ use hundi_transports::link::{LinkEvent, LinkId};
 use tokio::time::timeout;
 
 /// Timeout of every wait. An emulated machine is slow, and mesh scans start 24 s apart.
-pub(crate) const WITHIN: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running Bluetooth driver and its event stream.
 pub(crate) struct Node {
@@ -24,14 +24,14 @@ impl Node {
         let (handle, events) = start(config)?;
         handle.hold([held; 32]).await?;
         let mut node = Node { handle, events };
-        node.until("to be on", |event| matches!(event, Event::On { .. })).await?;
+        node.wait_for("to be on", |event| matches!(event, Event::On { .. })).await?;
         Ok(node)
     }
 
     /// Waits for a link to come up. Returns its id and whether this node initiated it.
     pub(crate) async fn link(&mut self) -> anyhow::Result<(LinkId, bool)> {
         let is_up = |event: &Event| matches!(event, Event::Link(LinkEvent::Up(_)));
-        match self.until("a link", is_up).await? {
+        match self.wait_for("a link", is_up).await? {
             Event::Link(LinkEvent::Up(info)) => Ok((info.link, info.initiator)),
             other => bail!("{other:?}"),
         }
@@ -40,7 +40,7 @@ impl Node {
     /// Waits until a link goes down.
     pub(crate) async fn down(&mut self) -> anyhow::Result<()> {
         let is_down = |event: &Event| matches!(event, Event::Link(LinkEvent::Down { .. }));
-        self.until("the end of a link", is_down).await.map(drop)
+        self.wait_for("the end of a link", is_down).await.map(drop)
     }
 
     /// Waits for the next message. Fails if a link goes down first.
@@ -48,7 +48,7 @@ impl Node {
         let counts = |event: &Event| {
             matches!(event, Event::Link(LinkEvent::Message { .. } | LinkEvent::Down { .. }))
         };
-        match self.until("a message", counts).await? {
+        match self.wait_for("a message", counts).await? {
             Event::Link(LinkEvent::Message { bytes, .. }) => Ok(bytes),
             other => bail!("{other:?} before a message"),
         }
@@ -57,10 +57,14 @@ impl Node {
     /// Stops the driver and waits for it to exit.
     pub(crate) async fn stop(mut self) {
         self.handle.stop().await;
-        while let Ok(Some(_)) = timeout(WITHIN, self.events.next()).await {}
+        while let Ok(Some(_)) = timeout(WAIT_TIMEOUT, self.events.next()).await {}
     }
 
-    async fn until(&mut self, what: &str, is_it: impl Fn(&Event) -> bool) -> anyhow::Result<Event> {
+    async fn wait_for(
+        &mut self,
+        what: &str,
+        is_it: impl Fn(&Event) -> bool,
+    ) -> anyhow::Result<Event> {
         let waiting = async {
             loop {
                 let event = self.events.next().await.context("the driver has stopped")?;
@@ -69,7 +73,7 @@ impl Node {
                 }
             }
         };
-        let waited = timeout(WITHIN, waiting).await;
-        waited.with_context(|| format!("a node waited {} s for {what}", WITHIN.as_secs()))?
+        let waited = timeout(WAIT_TIMEOUT, waiting).await;
+        waited.with_context(|| format!("a node waited {} s for {what}", WAIT_TIMEOUT.as_secs()))?
     }
 }

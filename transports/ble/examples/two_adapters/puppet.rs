@@ -18,26 +18,26 @@ use hundi_transports::ble::info::Info;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
-use crate::node::WITHIN;
+use crate::node::WAIT_TIMEOUT;
 
 /// Duration of a scan before it is restarted, because BlueZ reports each device only once.
 const SCAN: Duration = Duration::from_secs(2);
 
 /// Poll interval while waiting for the previous scan to stop.
-const SCAN_ENDS: Duration = Duration::from_millis(50);
+const SCAN_STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// An adapter that is controlled with plain BlueZ calls.
-pub(crate) struct Puppet {
+pub(crate) struct PlainDevice {
     pub(crate) adapter: Adapter,
 }
 
-impl Puppet {
+impl PlainDevice {
     pub(crate) async fn new(adapter: &str) -> anyhow::Result<Self> {
         let adapter = bluer::Session::new().await?.adapter(adapter)?;
         adapter.set_powered(true).await?;
         let transport = DiscoveryTransport::Le;
         adapter.set_discovery_filter(DiscoveryFilter { transport, ..Default::default() }).await?;
-        Ok(Puppet { adapter })
+        Ok(PlainDevice { adapter })
     }
 
     /// Scans for the device that advertises `session`. Never cancels a scan while it is starting:
@@ -47,14 +47,14 @@ impl Puppet {
         while began.elapsed() < within {
             // A scan that is still stopping would be mistaken for the new one.
             if self.adapter.is_discovering().await? {
-                sleep(SCAN_ENDS).await;
+                sleep(SCAN_STOP_POLL_INTERVAL).await;
                 continue;
             }
             let mut seen = Box::pin(self.adapter.discover_devices_with_changes().await?);
             let seeing = async {
                 while seen.next().await.is_some() {
                     for address in self.adapter.device_addresses().await? {
-                        if let Some(device) = self.shows(address, session).await {
+                        if let Some(device) = self.device_advertising(address, session).await {
                             return anyhow::Ok(Some(device));
                         }
                     }
@@ -69,7 +69,7 @@ impl Puppet {
     }
 
     /// Returns the device if it is in range and advertises `session` from a public address.
-    async fn shows(&self, address: Address, session: [u8; 16]) -> Option<Device> {
+    async fn device_advertising(&self, address: Address, session: [u8; 16]) -> Option<Device> {
         let device = self.adapter.device(address).ok()?;
         let uuids = device.uuids().await.ok()??;
         let passing = device.address_type().await.ok()? == bluer::AddressType::LeRandom;
@@ -78,7 +78,7 @@ impl Puppet {
     }
 
     /// Connects to the device and opens the service's write and notify characteristics.
-    pub(crate) async fn use_service(&self, device: Device) -> anyhow::Result<Values> {
+    pub(crate) async fn connect_gatt(&self, device: Device) -> anyhow::Result<GattConnection> {
         let connecting = async {
             device.connect().await?;
             let mut characteristics = Vec::new();
@@ -97,9 +97,9 @@ impl Puppet {
                 }
             }
             let (Some(reader), Some(writer)) = (reader, writer) else { bail!("no service") };
-            Ok(Values { device: device.clone(), reader, writer })
+            Ok(GattConnection { device: device.clone(), reader, writer })
         };
-        timeout(WITHIN, connecting).await.context("not connected")?
+        timeout(WAIT_TIMEOUT, connecting).await.context("not connected")?
     }
 
     /// Removes all devices from BlueZ's cache. BlueZ does not report the advertisements of a device
@@ -118,7 +118,7 @@ impl Puppet {
         let socket = Socket::new_seq_packet()?;
         socket.bind(SocketAddr::new(here, kind, 0))?;
         let connecting = socket.connect(SocketAddr::new(there, kind, psm));
-        Ok(timeout(WITHIN, connecting).await.context("no channel")??)
+        Ok(timeout(WAIT_TIMEOUT, connecting).await.context("no channel")??)
     }
 }
 
@@ -159,13 +159,13 @@ pub(crate) fn application(
 }
 
 /// A GATT client connection.
-pub(crate) struct Values {
+pub(crate) struct GattConnection {
     device: Device,
     reader: CharacteristicReader,
     writer: CharacteristicWriter,
 }
 
-impl Values {
+impl GattConnection {
     /// Writes a value. Write errors are ignored, so the value may be lost.
     pub(crate) async fn write(&self, bytes: Vec<u8>) {
         let _ = self.writer.send(&bytes).await;
@@ -173,14 +173,15 @@ impl Values {
 
     /// Waits for the next notification.
     pub(crate) async fn read(&self) -> anyhow::Result<Vec<u8>> {
-        let value = timeout(WITHIN, self.reader.recv()).await.context("no notification")??;
+        let value =
+            timeout(WAIT_TIMEOUT, self.reader.recv()).await.context("no notification")??;
         ensure!(!value.is_empty(), "the connection has ended");
         Ok(value)
     }
 
     /// Disconnects from the device.
-    pub(crate) async fn leave(self) -> anyhow::Result<()> {
-        let Values { device, reader, writer } = self;
+    pub(crate) async fn disconnect(self) -> anyhow::Result<()> {
+        let GattConnection { device, reader, writer } = self;
         drop((reader, writer));
         device.disconnect().await?;
         ensure!(!device.is_connected().await.unwrap_or(false), "it is still connected");

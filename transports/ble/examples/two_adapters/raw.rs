@@ -11,11 +11,11 @@ use bluer::{Address, Device, Uuid};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
-use crate::node::WITHIN;
-use crate::puppet::{Puppet, application};
+use crate::node::WAIT_TIMEOUT;
+use crate::puppet::{PlainDevice, application};
 
 /// Service UUID that the peripheral advertises.
-const SHOWN: [u8; 16] = [0xc4; 16];
+const ADVERTISED_UUID: [u8; 16] = [0xc4; 16];
 /// Size of one GATT write, in bytes. Equals the driver's maximum.
 const WRITE_BYTES: usize = 510;
 /// Size of one L2CAP SDU, in bytes. Equals the driver's maximum.
@@ -23,16 +23,16 @@ const UNIT_BYTES: usize = 2_050;
 /// Capacity of the queue of received values.
 const WINDOW: usize = 4_096;
 /// Number and duration of the advertising attempts before discovery fails.
-const SHOWN_TIMES: usize = 6;
-const SHOWN_FOR: Duration = Duration::from_secs(10);
+const ADVERTISING_ATTEMPTS: usize = 6;
+const ADVERTISING_DURATION: Duration = Duration::from_secs(10);
 /// Pause between connections. BlueZ takes two seconds to disconnect.
-const BETWEEN: Duration = Duration::from_secs(3);
+const DISCONNECT_PAUSE: Duration = Duration::from_secs(3);
 /// Number of failed connections at which a measurement is aborted.
 const FAILED_MAX: usize = 10;
 /// Poll interval while waiting for a disconnection.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Receive timeout, after which the missing bytes count as dropped.
-const SILENCE: Duration = Duration::from_secs(3);
+const RECEIVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Result of a transfer: the bytes received and the time until the last one arrived.
 #[derive(Clone, Copy, Debug)]
@@ -49,7 +49,7 @@ struct Peripheral {
 }
 
 impl Peripheral {
-    async fn start(puppet: &Puppet) -> anyhow::Result<Self> {
+    async fn start(puppet: &PlainDevice) -> anyhow::Result<Self> {
         let (written, values) = mpsc::channel(WINDOW);
         let (subscribed, notifiers) = mpsc::channel(4);
         let service = puppet.adapter.serve_gatt_application(application(written, subscribed));
@@ -60,7 +60,7 @@ impl Peripheral {
 /// Returns the peripheral's advertisement.
 fn advertisement() -> adv::Advertisement {
     adv::Advertisement {
-        service_uuids: [Uuid::from_bytes(SHOWN)].into(),
+        service_uuids: [Uuid::from_bytes(ADVERTISED_UUID)].into(),
         discoverable: Some(true),
         ..Default::default()
     }
@@ -71,19 +71,19 @@ fn advertisement() -> adv::Advertisement {
 /// Each attempt first waits for the previous advertisement and connection to end, and clears the
 /// central's device cache. Like the driver, it re-advertises, because the kernel can stop
 /// advertising when connections open and close quickly.
-async fn meet(
-    peripheral: &Puppet,
-    central: &Puppet,
+async fn advertise_and_discover(
+    peripheral: &PlainDevice,
+    central: &PlainDevice,
 ) -> anyhow::Result<(AdvertisementHandle, Device)> {
-    for _ in 0..SHOWN_TIMES {
-        sleep(BETWEEN).await;
+    for _ in 0..ADVERTISING_ATTEMPTS {
+        sleep(DISCONNECT_PAUSE).await;
         central.forget_all().await;
         let shown = peripheral.adapter.advertise(advertisement()).await?;
-        if let Ok(device) = central.find(SHOWN, SHOWN_FOR).await {
+        if let Ok(device) = central.find(ADVERTISED_UUID, ADVERTISING_DURATION).await {
             return Ok((shown, device));
         }
     }
-    bail!("the central has not found what was put on the air {SHOWN_TIMES} times");
+    bail!("the central has not found what was put on the air {ADVERTISING_ATTEMPTS} times");
 }
 
 /// Sends `bytes` bytes over GATT from the second adapter to the first, `times` times.
@@ -92,10 +92,10 @@ pub(crate) async fn gatt(
     bytes: usize,
     times: usize,
 ) -> anyhow::Result<Vec<Transfer>> {
-    let (payee, puppet) = (Puppet::new(here).await?, Puppet::new(there).await?);
+    let (payee, puppet) = (PlainDevice::new(here).await?, PlainDevice::new(there).await?);
     let mut peripheral = Peripheral::start(&payee).await?;
-    let (_shown, device) = meet(&payee, &puppet).await?;
-    let over = puppet.use_service(device).await?;
+    let (_shown, device) = advertise_and_discover(&payee, &puppet).await?;
+    let over = puppet.connect_gatt(device).await?;
     let mut transfers = Vec::new();
     for _ in 0..times {
         let began = Instant::now();
@@ -107,7 +107,7 @@ pub(crate) async fn gatt(
         let arriving = async {
             let mut transfer = Transfer { bytes: 0, took: Duration::ZERO };
             while transfer.bytes < bytes {
-                match timeout(SILENCE, peripheral.values.recv()).await {
+                match timeout(RECEIVE_TIMEOUT, peripheral.values.recv()).await {
                     Ok(Some(value)) => {
                         transfer.bytes += value.len();
                         transfer.took = began.elapsed();
@@ -120,7 +120,7 @@ pub(crate) async fn gatt(
         let ((), transfer) = tokio::join!(sending, arriving);
         transfers.push(transfer);
     }
-    over.leave().await?;
+    over.disconnect().await?;
     Ok(transfers)
 }
 
@@ -130,8 +130,8 @@ pub(crate) async fn l2cap(
     bytes: usize,
     times: usize,
 ) -> anyhow::Result<Vec<Transfer>> {
-    let (payee, puppet) = (Puppet::new(here).await?, Puppet::new(there).await?);
-    let (_shown, device) = meet(&payee, &puppet).await?;
+    let (payee, puppet) = (PlainDevice::new(here).await?, PlainDevice::new(there).await?);
+    let (_shown, device) = advertise_and_discover(&payee, &puppet).await?;
     let (sender, receiver) = channel(&payee, &puppet, device.address()).await?;
     let mut transfers = Vec::new();
     for _ in 0..times {
@@ -146,7 +146,7 @@ pub(crate) async fn l2cap(
             let mut transfer = Transfer { bytes: 0, took: Duration::ZERO };
             let mut unit = vec![0; UNIT_BYTES];
             while transfer.bytes < bytes {
-                let length = timeout(WITHIN, receiver.recv(&mut unit)).await??;
+                let length = timeout(WAIT_TIMEOUT, receiver.recv(&mut unit)).await??;
                 ensure!(length > 0, "the channel has ended");
                 transfer.bytes += length;
                 transfer.took = began.elapsed();
@@ -163,17 +163,17 @@ pub(crate) async fn l2cap(
 
 /// Opens an L2CAP channel and returns the central's end, then the peripheral's.
 async fn channel(
-    payee: &Puppet,
-    puppet: &Puppet,
+    payee: &PlainDevice,
+    puppet: &PlainDevice,
     there: Address,
 ) -> anyhow::Result<(SeqPacket, SeqPacket)> {
     let (listener, psm) = listen(payee).await?;
     let connecting = puppet.channel(there, psm);
-    let accepting = async { Ok(timeout(WITHIN, listener.accept()).await??.0) };
+    let accepting = async { Ok(timeout(WAIT_TIMEOUT, listener.accept()).await??.0) };
     tokio::try_join!(connecting, accepting)
 }
 
-async fn listen(puppet: &Puppet) -> anyhow::Result<(SeqPacketListener, u16)> {
+async fn listen(puppet: &PlainDevice) -> anyhow::Result<(SeqPacketListener, u16)> {
     let kind = puppet.adapter.address_type().await?;
     let socket = Socket::new_seq_packet()?;
     socket.bind(SocketAddr::new(puppet.adapter.address().await?, kind, 0))?;
@@ -189,14 +189,15 @@ pub(crate) async fn echoes(
     [here, there]: [&str; 2],
     times: usize,
 ) -> anyhow::Result<Vec<Duration>> {
-    let (payee, puppet) = (Puppet::new(here).await?, Puppet::new(there).await?);
+    let (payee, puppet) = (PlainDevice::new(here).await?, PlainDevice::new(there).await?);
     let mut took = Vec::new();
     let mut failed = 0;
     while took.len() < times {
         let mut round = Round::begin(&payee, &puppet).await?;
-        match timeout(WITHIN, round.echo()).await.context("nothing within its time").flatten() {
+        match timeout(WAIT_TIMEOUT, round.echo()).await.context("nothing within its time").flatten()
+        {
             Ok(time) => took.push(time),
-            Err(error) => endure(&mut failed, &error)?,
+            Err(error) => record_failure(&mut failed, &error)?,
         }
         round.end().await?;
     }
@@ -208,7 +209,7 @@ pub(crate) async fn channel_echoes(
     [here, there]: [&str; 2],
     times: usize,
 ) -> anyhow::Result<Vec<Duration>> {
-    let (payee, puppet) = (Puppet::new(here).await?, Puppet::new(there).await?);
+    let (payee, puppet) = (PlainDevice::new(here).await?, PlainDevice::new(there).await?);
     let (listener, psm) = listen(&payee).await?;
     let mut took = Vec::new();
     let mut failed = 0;
@@ -216,7 +217,7 @@ pub(crate) async fn channel_echoes(
         let round = Round::begin(&payee, &puppet).await?;
         match channel_echo(&payee, &puppet, &listener, psm).await {
             Ok(time) => took.push(time),
-            Err(error) => endure(&mut failed, &error)?,
+            Err(error) => record_failure(&mut failed, &error)?,
         }
         round.end().await?;
     }
@@ -224,27 +225,27 @@ pub(crate) async fn channel_echoes(
 }
 
 async fn channel_echo(
-    payee: &Puppet,
-    puppet: &Puppet,
+    payee: &PlainDevice,
+    puppet: &PlainDevice,
     listener: &SeqPacketListener,
     psm: u16,
 ) -> anyhow::Result<Duration> {
     let there = payee.adapter.address().await?;
     let began = Instant::now();
     let connecting = puppet.channel(there, psm);
-    let accepting = async { Ok(timeout(WITHIN, listener.accept()).await??.0) };
+    let accepting = async { Ok(timeout(WAIT_TIMEOUT, listener.accept()).await??.0) };
     let (central, peripheral) = tokio::try_join!(connecting, accepting)?;
     let mut value = [0; 20];
     central.send(&[1; 20]).await?;
-    let length = timeout(WITHIN, peripheral.recv(&mut value)).await??;
+    let length = timeout(WAIT_TIMEOUT, peripheral.recv(&mut value)).await??;
     peripheral.send(&value[..length]).await?;
-    timeout(WITHIN, central.recv(&mut value)).await??;
+    timeout(WAIT_TIMEOUT, central.recv(&mut value)).await??;
     ensure!(value == [1; 20], "another value comes back");
     Ok(began.elapsed())
 }
 
 /// Counts a failed connection, which yields no sample. Fails once there are too many.
-fn endure(failed: &mut usize, error: &anyhow::Error) -> anyhow::Result<()> {
+fn record_failure(failed: &mut usize, error: &anyhow::Error) -> anyhow::Result<()> {
     *failed += 1;
     eprintln!("floor: a connection did not come about: {error:#}");
     ensure!(*failed < FAILED_MAX, "{failed} connections did not come about, the last: {error:#}");
@@ -254,8 +255,8 @@ fn endure(failed: &mut usize, error: &anyhow::Error) -> anyhow::Result<()> {
 /// Setup for one latency sample: a newly advertised peripheral and a central that has not cached
 /// it.
 struct Round<'a> {
-    payee: &'a Puppet,
-    puppet: &'a Puppet,
+    payee: &'a PlainDevice,
+    puppet: &'a PlainDevice,
     // Registered again for each round, because BlueZ requests a notifier only for the first
     // subscriber.
     peripheral: Peripheral,
@@ -263,7 +264,7 @@ struct Round<'a> {
 }
 
 impl<'a> Round<'a> {
-    async fn begin(payee: &'a Puppet, puppet: &'a Puppet) -> anyhow::Result<Self> {
+    async fn begin(payee: &'a PlainDevice, puppet: &'a PlainDevice) -> anyhow::Result<Self> {
         let peripheral = Peripheral::start(payee).await?;
         let _shown = payee.adapter.advertise(advertisement()).await?;
         Ok(Round { payee, puppet, peripheral, _shown })
@@ -274,7 +275,7 @@ impl<'a> Round<'a> {
         let kind = self.payee.adapter.address_type().await?;
         let began = Instant::now();
         let device = self.puppet.adapter.connect_device(there, kind).await?;
-        let over = self.puppet.use_service(device).await?;
+        let over = self.puppet.connect_gatt(device).await?;
         over.write(vec![1; 20]).await;
         let mut notifier = self.peripheral.notifiers.recv().await.context("nobody subscribes")?;
         let value = self.peripheral.values.recv().await.context("nothing is written")?;
@@ -289,11 +290,11 @@ impl<'a> Round<'a> {
             for puppet in [self.puppet, self.payee] {
                 while !puppet.adapter.device_addresses().await?.is_empty() {
                     puppet.forget_all().await;
-                    sleep(LOOK_AGAIN).await;
+                    sleep(POLL_INTERVAL).await;
                 }
             }
             anyhow::Ok(())
         };
-        timeout(WITHIN, forgetting).await.context("a connection does not end")?
+        timeout(WAIT_TIMEOUT, forgetting).await.context("a connection does not end")?
     }
 }

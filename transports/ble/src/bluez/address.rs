@@ -29,7 +29,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_address_comes_back(bytes in any::<[u8; 6]>(), other in any::<[u8; 6]>()) {
+        fn address_round_trips(bytes in any::<[u8; 6]>(), other in any::<[u8; 6]>()) {
             let address = to_radio(bluer::Address(bytes));
             prop_assert_eq!(to_bluez(address), bluer::Address(bytes));
             prop_assert_eq!(address == to_radio(bluer::Address(other)), bytes == other);
@@ -37,7 +37,7 @@ mod tests {
     }
 
     #[test]
-    fn uuids_are_written_as_in_the_document() {
+    fn service_uuid_matches_specification() {
         let service = uuid(hundi_transports::ble::advertisement::SERVICE);
         assert_eq!(service.to_string(), "8f1d51a0-5c3a-4b7e-9d62-68756e646900");
     }

@@ -8,8 +8,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::bluez::address::uuid;
 use crate::bluez::limits::{
-    CALL_TIMEOUT, FAST_INTERVAL, REFUSED_WAIT, RENEWED_EVERY, RENEWED_EVERY_FAST, SLOW_INTERVAL,
-    WITHDRAWAL_ENDS, WITHDRAWN_WITHIN,
+    CALL_TIMEOUT, FAST_INTERVAL, FAST_RENEWAL_INTERVAL, REFUSED_RETRY_DELAY, RENEWAL_INTERVAL,
+    SLOW_INTERVAL, WITHDRAWAL_POLL_INTERVAL, WITHDRAWAL_TIMEOUT,
 };
 
 const NOT_FOUND: &str = "BlueZ is not advertising this device, so peers cannot find it: if this \
@@ -36,7 +36,7 @@ pub(crate) struct AdvertisedData {
 /// one of its five advertising slots.
 pub(crate) async fn run(adapter: Adapter, mut orders: watch::Receiver<AdvertiseCommand>) {
     let mut on_air = None;
-    let mut told = false;
+    let mut warned = false;
     loop {
         let order = orders.borrow_and_update().clone();
         if let Some(old) = on_air.take() {
@@ -45,15 +45,15 @@ pub(crate) async fn run(adapter: Adapter, mut orders: watch::Receiver<AdvertiseC
         let mut again = None;
         if let Some(shown) = order.shown {
             let fast = shown.fast;
-            again = Some(if fast { RENEWED_EVERY_FAST } else { RENEWED_EVERY });
-            match show(&adapter, &shown).await {
+            again = Some(if fast { FAST_RENEWAL_INTERVAL } else { RENEWAL_INTERVAL });
+            match register_advertisement(&adapter, &shown).await {
                 Ok(handle) => {
                     tracing::debug!(adapter = adapter.name(), fast, "advertising");
-                    (on_air, told) = (Some(handle), false);
+                    (on_air, warned) = (Some(handle), false);
                 }
                 Err(error) => {
-                    again = Some(REFUSED_WAIT);
-                    if !std::mem::replace(&mut told, true) {
+                    again = Some(REFUSED_RETRY_DELAY);
+                    if !std::mem::replace(&mut warned, true) {
                         tracing::warn!(%error, "{NOT_FOUND}");
                     }
                 }
@@ -81,16 +81,19 @@ async fn withdraw(adapter: &Adapter, old: AdvertisementHandle) {
     let Ok(Ok(before)) = before else { return };
     let withdrawn = async {
         while matches!(places().await, Ok(Ok(now)) if now >= before && now > 0) {
-            sleep(WITHDRAWAL_ENDS).await;
+            sleep(WITHDRAWAL_POLL_INTERVAL).await;
         }
     };
     // The wait can time out if another program takes a slot in the meantime.
-    let _ = timeout(WITHDRAWN_WITHIN, withdrawn).await;
+    let _ = timeout(WITHDRAWAL_TIMEOUT, withdrawn).await;
 }
 
 /// Registers the advertisement, retrying without intervals if BlueZ rejects it. Needs no timeout,
 /// because D-Bus itself times out on a hung daemon.
-async fn show(adapter: &Adapter, shown: &AdvertisedData) -> bluer::Result<AdvertisementHandle> {
+async fn register_advertisement(
+    adapter: &Adapter,
+    shown: &AdvertisedData,
+) -> bluer::Result<AdvertisementHandle> {
     match adapter.advertise(advertisement(shown, true)).await {
         Ok(handle) => Ok(handle),
         Err(error) => {
@@ -124,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bluez_is_given_what_the_bytes_say() {
+    fn advertisement_bytes_map_to_bluez_fields() {
         let beacon = Beacon { fingerprint: [1; 6], id: [2; 4] };
         let bytes = Advertisement::Mesh(beacon).encode();
         let mesh = advertisement(&AdvertisedData { bytes, fast: false }, true);

@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_up_to_a_bound_and_begin_anew() {
+    fn delay_doubles_to_cap_and_resets() {
         let mut backoff = Backoff::new(500, 8_000);
         let waits: Vec<u128> = (0..7).map(|_| backoff.next().as_millis()).collect();
         assert_eq!(waits, [500, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000]);
@@ -45,7 +45,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn there_is_always_a_wait_and_never_one_beyond_the_bound(
+        fn delay_is_positive_and_capped(
             first_ms in 1_u64.., ms_max in 1_u64.., tries in 0_usize..200,
         ) {
             let mut backoff = Backoff::new(first_ms, ms_max);

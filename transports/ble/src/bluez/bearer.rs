@@ -12,7 +12,7 @@ use hundi_transports::limits::FRAME_PREFIX_BYTES;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
-use crate::bluez::limits::LAST_VALUE;
+use crate::bluez::limits::FLUSH_DELAY;
 use crate::bluez::note::TaskEvent;
 use crate::limits::{LINGER, UNIT_BYTES_MAX, WRITE_BYTES_MAX};
 
@@ -42,7 +42,7 @@ impl Bearer {
         closing: oneshot::Receiver<()>,
         notes: mpsc::Sender<TaskEvent>,
     ) {
-        let hurry = async {
+        let linger_timeout = async {
             // The owner task drops the sender to close the connection.
             let _ = closing.await;
             sleep(LINGER).await;
@@ -50,7 +50,7 @@ impl Bearer {
         tokio::select! {
             () = self.read(connection, &notes) => {}
             () = self.write(connection, values, &notes) => {}
-            () = hurry => {}
+            () = linger_timeout => {}
         }
         drop(self);
         // Sending fails only if the owner task has stopped.
@@ -80,7 +80,7 @@ impl Bearer {
             }
         }
         // Give BlueZ time to read the last value from the socket.
-        sleep(LAST_VALUE).await;
+        sleep(FLUSH_DELAY).await;
     }
 
     async fn read(&self, connection: ConnectionId, notes: &mpsc::Sender<TaskEvent>) {
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fragment_and_its_length_fit_the_other_ends_unit() {
+    fn framed_fragment_fits_peer_sdu() {
         assert_eq!(channel_bytes_max(672), 670);
         assert_eq!(channel_bytes_max(65_535), FRAGMENT_BYTES_MAX);
         assert_eq!(channel_bytes_max(1), 0, "the radio takes the shortest that there is");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_unit_ends_the_connection() {
+    fn invalid_sdu_closes_connection() {
         let fresh = || Decoder::new(FRAGMENT_BYTES_MAX);
         assert_eq!(split(&mut fresh(), &[]), None);
         assert_eq!(split(&mut fresh(), &[0, 0]), None);
@@ -155,7 +155,7 @@ mod tests {
     proptest! {
         /// The decoded fragments do not depend on how the stack splits the stream into SDUs.
         #[test]
-        fn fragments_come_back_however_they_were_cut(
+        fn fragments_survive_any_sdu_split(
             fragments in proptest::collection::vec(
                 proptest::collection::vec(any::<u8>(), 1..300), 1..8),
             unit_bytes in 1_usize..700,

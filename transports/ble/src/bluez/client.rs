@@ -26,11 +26,11 @@ use crate::limits::{CONNECT_TIMEOUT, LINGER, UNIT_BYTES_MAX};
 /// its first signalling identifier. Otherwise BlueZ's own first channel shares that identifier with
 /// ours, the kernel confuses the two responses, and all data for our channel is delivered to the
 /// local BlueZ.
-const EARLY_UNIT: [u8; 7] = [5, 0, 0x00, 0x20, 0, 0, 32];
+const PRIMING_SDU: [u8; 7] = [5, 0, 0x00, 0x20, 0, 0, 32];
 
 /// An L2CAP PSM on which no device listens. The Bluetooth SIG assigns those below 128, and has not
 /// assigned this one.
-const NOBODYS_PSM: u16 = 127;
+const UNASSIGNED_PSM: u16 = 127;
 
 /// Reason why a connection attempt failed. The radio state machine schedules the retry.
 #[derive(Debug, Error)]
@@ -86,7 +86,7 @@ async fn open_channel(
         socket.connect(there).await
     };
     let channel = timeout(within, connecting).await.map_err(|_| ConnectError::Late(within))??;
-    channel.send(&EARLY_UNIT).await?;
+    channel.send(&PRIMING_SDU).await?;
     Ok(channel)
 }
 
@@ -97,7 +97,7 @@ async fn discover(
 ) -> Result<(Bearer, Option<Beacon>), ConnectError> {
     let device = adapter.device(address)?;
     if !device.is_connected().await? {
-        reach(adapter, &device).await?;
+        connect_low_energy(adapter, &device).await?;
     }
     let characteristics = our_service(&device).await?.characteristics().await?;
     let info = read_info(&characteristics).await?;
@@ -119,13 +119,13 @@ async fn discover(
 /// For a discoverable dual-mode device, BlueZ would use classic Bluetooth, which lacks our service
 /// and may prompt for pairing. Opening an L2CAP channel makes the kernel connect over LE even if
 /// the peer refuses the channel, and BlueZ then discovers the services.
-async fn reach(adapter: &Adapter, device: &Device) -> Result<(), ConnectError> {
+async fn connect_low_energy(adapter: &Adapter, device: &Device) -> Result<(), ConnectError> {
     // A random address implies LE, so BlueZ can connect. Containers have no Bluetooth sockets.
     let is_random = device.address_type().await? == AddressType::LeRandom;
     if is_random || Socket::new_seq_packet().is_err() {
         return Ok(device.connect().await?);
     }
-    match open_channel(adapter, device.address(), NOBODYS_PSM, CONNECT_TIMEOUT).await {
+    match open_channel(adapter, device.address(), UNASSIGNED_PSM, CONNECT_TIMEOUT).await {
         Err(ConnectError::Channel(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
         answer => drop(answer?),
     }
@@ -199,8 +199,8 @@ mod tests {
     use hundi_transports::frame::Decoder;
 
     #[test]
-    fn the_early_unit_acknowledges_nothing_and_changes_nothing() {
-        let mut input = &EARLY_UNIT[..];
+    fn priming_sdu_does_not_affect_link() {
+        let mut input = &PRIMING_SDU[..];
         let fragment = Decoder::new(64).next(&mut input).unwrap().unwrap();
         assert!(input.is_empty());
         let room = u8::try_from(WINDOW_FRAGMENTS).unwrap();

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn each_error_says_what_is_wrong() {
+    fn bluez_errors_map_to_adapter_errors() {
         let name = "hci0".to_owned();
         let of = |kind| AdapterError::of("hci0", &error(kind));
         assert_eq!(of(ErrorKind::NotReady), AdapterError::PoweredOff { name: name.clone() });
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_adapter_is_named_and_so_are_those_that_are_there() {
+    fn missing_adapter_error_lists_available_adapters() {
         let there = vec!["hci1".to_owned(), "hci2".to_owned()];
         let wanted = Some("hci0".to_owned());
         let error = AdapterError::NoAdapter { wanted: wanted.clone(), there };

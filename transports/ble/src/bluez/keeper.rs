@@ -14,7 +14,7 @@ use crate::config::Config;
 pub(crate) async fn run(config: Config, notes: mpsc::Sender<TaskEvent>) {
     let mut backoff = Backoff::new(RETRY_MS, RETRY_MS_MAX);
     let mut last = None;
-    let mut told = false;
+    let mut warned = false;
     loop {
         let error = match Station::open(&config, &notes).await {
             Ok((station, watch)) => {
@@ -22,9 +22,9 @@ pub(crate) async fn run(config: Config, notes: mpsc::Sender<TaskEvent>) {
                 if notes.send(TaskEvent::On(Box::new(station))).await.is_err() {
                     return;
                 }
-                if !told && pace::is_slow(&adapter).await {
+                if !warned && pace::is_slow(&adapter).await {
                     tracing::warn!("{}", pace::ADVICE);
-                    told = true;
+                    warned = true;
                 }
                 watch.lost().await
             }

@@ -6,11 +6,11 @@ use std::time::Duration;
 /// Capacity of the owner task's event queue: half a megabyte at 2 KiB per event. When it is full, a
 /// producer either waits, which applies back-pressure through its socket, or drops the value like a
 /// radio loss.
-pub(crate) const NOTES_WINDOW: usize = 256;
+pub(crate) const TASK_EVENTS_WINDOW: usize = 256;
 
 /// Number of task events handled in one batch before the radio responds. Equals one link's send
 /// window, so that one acknowledgement covers fragments that arrive together.
-pub(crate) const NOTES_AT_ONCE: usize = 32;
+pub(crate) const TASK_EVENT_BATCH_MAX: usize = 32;
 
 /// Capacity of the GATT notification queue, which all connections share. Overflow is dropped like a
 /// radio loss, but four connections with eight notifications each never fill it.
@@ -26,10 +26,10 @@ pub(crate) const HANDLE_MIN: u16 = 128;
 /// Number of handle ranges from which each start picks one at random. All lie below 1,024: above
 /// that, BlueZ passes the kernel too many buffers (one per handle) to hash the GATT database, and
 /// without the hash no central rediscovers services.
-pub(crate) const HANDLES: u16 = 110;
+pub(crate) const HANDLE_RANGES: u16 = 110;
 
 /// Size of a handle range, which is the service's number of attributes.
-pub(crate) const HANDLES_APART: u16 = 8;
+pub(crate) const HANDLE_STRIDE: u16 = 8;
 
 /// Listen backlog of the L2CAP socket.
 pub(crate) const BACKLOG: u32 = 4;
@@ -48,14 +48,14 @@ pub(crate) const RELEASE_TRIES: usize = 10;
 
 /// Time that shutdown waits for devices to be disconnected and removed. BlueZ delays each
 /// disconnection by two seconds.
-pub(crate) const RELEASED_WITHIN: Duration = Duration::from_secs(4);
+pub(crate) const RELEASE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Time allowed for BlueZ to read a closing connection's last value from the socket.
-pub(crate) const LAST_VALUE: Duration = Duration::from_millis(100);
+pub(crate) const FLUSH_DELAY: Duration = Duration::from_millis(100);
 
 /// Time allowed at shutdown for the unregister calls to reach BlueZ. Remaining registrations end
 /// with the D-Bus connection.
-pub(crate) const FAREWELL: Duration = Duration::from_millis(100);
+pub(crate) const UNREGISTER_DELAY: Duration = Duration::from_millis(100);
 
 /// Interval between health checks of the daemon and adapter. Most changes are signalled, but a
 /// killed daemon sends no signal.
@@ -70,26 +70,26 @@ pub(crate) const RETRY_MS: u64 = 500;
 pub(crate) const RETRY_MS_MAX: u64 = 4_000;
 
 /// Poll interval while a cancelled discovery is stopping.
-pub(crate) const DISCOVERY_ENDS: Duration = Duration::from_millis(10);
+pub(crate) const DISCOVERY_STOP_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Poll interval while an advertisement is being unregistered.
-pub(crate) const WITHDRAWAL_ENDS: Duration = Duration::from_millis(5);
+pub(crate) const WITHDRAWAL_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Maximum wait for an advertisement to be unregistered before the next is registered. BlueZ
 /// normally takes milliseconds.
-pub(crate) const WITHDRAWN_WITHIN: Duration = Duration::from_millis(500);
+pub(crate) const WITHDRAWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Retry delay after BlueZ refuses a scan or an advertisement.
-pub(crate) const REFUSED_WAIT: Duration = Duration::from_secs(1);
+pub(crate) const REFUSED_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Interval between advertisement renewals while a payer is expected.
 ///
 /// When connections open and close quickly, the kernel can stop advertising without BlueZ noticing.
 /// Without renewals, a central that disconnects immediately could hide a payee permanently.
-pub(crate) const RENEWED_EVERY_FAST: Duration = Duration::from_secs(5);
+pub(crate) const FAST_RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Minimum interval between advertisement renewals while no payer is expected.
-pub(crate) const RENEWED_EVERY: Duration = Duration::from_secs(20);
+pub(crate) const RENEWAL_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Minimum and maximum advertising interval while a payer is expected.
 pub(crate) const FAST_INTERVAL: (Duration, Duration) =

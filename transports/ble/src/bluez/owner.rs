@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use crate::bluez::limits::{CALL_TIMEOUT, NOTES_AT_ONCE, RELEASE_TRIES, RELEASED_WITHIN};
+use crate::bluez::limits::{CALL_TIMEOUT, RELEASE_TIMEOUT, RELEASE_TRIES, TASK_EVENT_BATCH_MAX};
 use crate::bluez::note::{Attempt, TaskEvent};
 use crate::bluez::owner::connections::{OpenConnection, PendingConnection};
 use crate::bluez::station::Station;
@@ -39,12 +39,12 @@ pub(crate) struct Owner {
     /// cleaned up, because the clean-up would close the new connection.
     delayed: Option<(bluer::Address, Option<u16>)>,
     /// The last adapter error that was reported, to suppress repeats.
-    told_off: Option<AdapterError>,
+    reported_error: Option<AdapterError>,
     /// Devices that were connected or connecting when the adapter was lost. They are still
     /// connected if BlueZ was only unresponsive.
-    left: Vec<bluer::Address>,
+    stale_devices: Vec<bluer::Address>,
     /// Counter that gives connections, attempts and commands unique ids.
-    numbers: u64,
+    last_id: u64,
 }
 
 impl Owner {
@@ -61,28 +61,28 @@ impl Owner {
             releases: JoinSet::new(),
             releasing: Vec::new(),
             delayed: None,
-            told_off: None,
-            left: Vec::new(),
-            numbers: 0,
+            reported_error: None,
+            stale_devices: Vec::new(),
+            last_id: 0,
         }
     }
 
     pub(crate) async fn run(mut self, mut notes: mpsc::Receiver<TaskEvent>) {
-        let mut heard = Vec::new();
+        let mut batch = Vec::new();
         let started = self.started;
         while !self.pump.is_done(self.now_ms(), self.connections.is_empty()) {
             tokio::select! {
                 () = self.pump.wait(|| elapsed_ms(started), None) => {}
-                count = notes.recv_many(&mut heard, NOTES_AT_ONCE) => {
+                count = notes.recv_many(&mut batch, TASK_EVENT_BATCH_MAX) => {
                     if count == 0 {
                         break;
                     }
-                    heard.drain(..).for_each(|note| self.heed(note));
+                    batch.drain(..).for_each(|note| self.handle_task_event(note));
                 }
                 Some(_) = self.tasks.join_next(), if !self.tasks.is_empty() => {}
                 Some(_) = self.releases.join_next(), if !self.releases.is_empty() => {}
             }
-            self.settle();
+            self.run_until_idle();
         }
         self.pump.refuse_commands();
         drop(notes);
@@ -105,22 +105,22 @@ impl Owner {
         let mut releases = core::mem::take(&mut self.releases);
         // Do not wait for a hung daemon.
         let _ =
-            timeout(RELEASED_WITHIN, async { while releases.join_next().await.is_some() {} }).await;
+            timeout(RELEASE_TIMEOUT, async { while releases.join_next().await.is_some() {} }).await;
         self.pump.end_links();
-        self.settle();
+        self.run_until_idle();
         if let Some(station) = self.station.take() {
             station.close().await;
         }
         self.pump.flush().await;
     }
 
-    fn heed(&mut self, note: TaskEvent) {
+    fn handle_task_event(&mut self, note: TaskEvent) {
         match note {
             TaskEvent::On(station) => {
                 let (adapter, psm) = (station.adapter.name().to_owned(), station.psm);
                 self.station = Some(station);
-                self.told_off = None;
-                for address in core::mem::take(&mut self.left) {
+                self.reported_error = None;
+                for address in core::mem::take(&mut self.stale_devices) {
                     self.release(address, Role::Central);
                 }
                 self.pump.emit(Event::On { adapter, psm });
@@ -129,13 +129,13 @@ impl Owner {
             TaskEvent::Off(error) => {
                 self.station = None;
                 let attempted = self.attempt.take().map(|attempt| attempt.address);
-                self.left.extend(attempted);
-                self.left.extend(self.connections.drain().map(|(_, open)| open.address));
+                self.stale_devices.extend(attempted);
+                self.stale_devices.extend(self.connections.drain().map(|(_, open)| open.address));
                 self.delayed = None;
                 self.tasks.abort_all();
                 self.pump.input(Input::Powered(false));
-                if self.told_off.as_ref() != Some(&error) {
-                    self.told_off = Some(error.clone());
+                if self.reported_error.as_ref() != Some(&error) {
+                    self.reported_error = Some(error.clone());
                     self.pump.emit(Event::Off(error));
                 }
             }
@@ -150,7 +150,7 @@ impl Owner {
                 self.pump.input(Input::Sighted { address: seen, sighting });
             }
             TaskEvent::ScanLost => self.pump.input(Input::ScanLost),
-            TaskEvent::Wrote { address, mtu, bytes } => self.wrote(address, mtu, bytes),
+            TaskEvent::Wrote { address, mtu, bytes } => self.handle_gatt_write(address, mtu, bytes),
             TaskEvent::Accepted { address, bearer } => {
                 self.open(address, Role::Peripheral, bearer, None);
             }
@@ -175,13 +175,13 @@ impl Owner {
             TaskEvent::Sent { connection } => self.pump.input(Input::Sent { connection }),
             TaskEvent::Gone { connection } => {
                 tracing::debug!(connection = connection.0, "connection closed");
-                self.gone(connection);
+                self.handle_closed(connection);
             }
             TaskEvent::Released { address } => {
                 self.releasing.retain(|releasing| *releasing != address);
                 // Re-advertise: the kernel sends an advertisement that was registered during the
                 // connection as non-connectable, from a temporary address.
-                let number = self.number();
+                let number = self.next_id();
                 if let Some(station) = &self.station {
                     station.advertising.send_modify(|order| order.number = number);
                 }
@@ -191,9 +191,9 @@ impl Owner {
     }
 
     /// Runs the radio until it is idle, passing on queued messages and events.
-    fn settle(&mut self) {
+    fn run_until_idle(&mut self) {
         while let Some(outputs) = self.pump.step(self.now_ms()) {
-            outputs.into_iter().for_each(|output| self.carry_out(output));
+            outputs.into_iter().for_each(|output| self.execute_output(output));
             self.cancel_obsolete_attempt();
         }
         if let Some(station) = &self.station {
@@ -217,7 +217,7 @@ impl Owner {
         self.pump.input(Input::ConnectFailed { address });
     }
 
-    fn carry_out(&mut self, output: Output) {
+    fn execute_output(&mut self, output: Output) {
         match output {
             Output::Advertise { bytes, fast, .. } => {
                 // Ignore `new_address`: BlueZ has one address per adapter and rotates it on its own
@@ -239,20 +239,20 @@ impl Owner {
         }
     }
 
-    fn number(&mut self) -> u64 {
-        self.numbers += 1;
-        self.numbers
+    fn next_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
     }
 
     fn advertise(&mut self, shown: Option<advertiser::AdvertisedData>) {
-        let number = self.number();
+        let number = self.next_id();
         if let Some(station) = &self.station {
             station.advertising.send_replace(advertiser::AdvertiseCommand { number, shown });
         }
     }
 
     fn scan(&mut self, listen: Option<scanner::ScanTarget>) {
-        let number = self.number();
+        let number = self.next_id();
         if let Some(station) = &self.station {
             station.scanning.send_replace(scanner::ScanCommand { number, listen });
         }
@@ -271,7 +271,7 @@ impl Owner {
             self.delayed = Some((address, psm));
             return;
         }
-        let number = Attempt(self.number());
+        let number = Attempt(self.next_id());
         let Some(station) = &self.station else {
             let address = address::to_radio(address);
             return self.pump.input(Input::ConnectFailed { address });

@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_line_that_counts_sets_the_interval() {
+    fn commented_out_interval_is_ignored() {
         assert!(!sets_interval("[LE]\n#MinAdvertisementInterval=\n#MaxAdvertisementInterval=\n"));
         assert!(sets_interval(
             "[LE]\nMinAdvertisementInterval=160\nMaxAdvertisementInterval = 160"

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
 use crate::bluez::address::uuid;
-use crate::bluez::limits::{CALL_TIMEOUT, DISCOVERY_ENDS, REFUSED_WAIT};
+use crate::bluez::limits::{CALL_TIMEOUT, DISCOVERY_STOP_POLL_INTERVAL, REFUSED_RETRY_DELAY};
 use crate::bluez::note::TaskEvent;
 
 /// UUID of the Generic Access service, which every device has but none advertises.
@@ -40,20 +40,20 @@ pub(crate) async fn run(
     mut orders: watch::Receiver<ScanCommand>,
     notes: mpsc::Sender<TaskEvent>,
 ) {
-    let mut own = renewed(&adapter).await;
+    let mut own = reopen_adapter(&adapter).await;
     loop {
         let order = *orders.borrow_and_update();
-        if let Some(whom) = order.listen {
+        if let Some(target) = order.listen {
             tokio::select! {
                 changed = orders.changed() => match changed {
                     Ok(()) => continue,
                     Err(_) => return,
                 },
-                () = listen(&own, whom, &notes) => {}
+                () = scan(&own, target, &notes) => {}
             }
-            own = renewed(&adapter).await;
+            own = reopen_adapter(&adapter).await;
             // The scan stopped unexpectedly. The radio will request the next one.
-            sleep(REFUSED_WAIT).await;
+            sleep(REFUSED_RETRY_DELAY).await;
             if notes.send(TaskEvent::ScanLost).await.is_err() {
                 return;
             }
@@ -66,7 +66,7 @@ pub(crate) async fn run(
 
 /// Reopens the adapter on a new D-Bus connection. BlueZ may count a refused discovery as started
 /// and reject all later ones as already in progress; a new connection clears that state.
-async fn renewed(adapter: &Adapter) -> Adapter {
+async fn reopen_adapter(adapter: &Adapter) -> Adapter {
     let opening = async { Session::new().await?.adapter(adapter.name()) };
     match timeout(CALL_TIMEOUT, opening).await {
         Ok(Ok(renewed)) => renewed,
@@ -75,20 +75,21 @@ async fn renewed(adapter: &Adapter) -> Adapter {
 }
 
 /// Scans until BlueZ ends the discovery. Dropping the future stops the scan.
-async fn listen(adapter: &Adapter, whom: ScanTarget, notes: &mpsc::Sender<TaskEvent>) {
+async fn scan(adapter: &Adapter, target: ScanTarget, notes: &mpsc::Sender<TaskEvent>) {
     let (stop, stopped) = oneshot::channel();
     // Spawn a task so that the start is never cancelled halfway: BlueZ would scan for ever and
     // reject our later starts as already in progress.
-    let listening = tokio::spawn(listen_until(adapter.clone(), whom, notes.clone(), stopped));
+    let listening =
+        tokio::spawn(scan_until_stopped(adapter.clone(), target, notes.clone(), stopped));
     if let Err(error) = listening.await {
         tracing::debug!(%error, "the scan has failed");
     }
     drop(stop);
 }
 
-async fn listen_until(
+async fn scan_until_stopped(
     adapter: Adapter,
-    whom: ScanTarget,
+    target: ScanTarget,
     notes: mpsc::Sender<TaskEvent>,
     stopped: oneshot::Receiver<()>,
 ) {
@@ -102,7 +103,7 @@ async fn listen_until(
             if error.kind != ErrorKind::DiscoveryActive {
                 return Err(error);
             }
-            sleep(DISCOVERY_ENDS).await;
+            sleep(DISCOVERY_STOP_POLL_INTERVAL).await;
         }
         adapter.discover_devices_with_changes().await
     };
@@ -112,7 +113,7 @@ async fn listen_until(
         Err(error) => return tracing::debug!(%error, "failed to start scan"),
     };
     tracing::debug!(adapter = adapter.name(), "scanning");
-    let seeing = see(&adapter, whom, &mut seen, &notes);
+    let seeing = report_sightings(&adapter, target, &mut seen, &notes);
     tokio::select! {
         () = seeing => {}
         // The stop signal is the sender being dropped.
@@ -120,15 +121,15 @@ async fn listen_until(
     }
 }
 
-async fn see(
+async fn report_sightings(
     adapter: &Adapter,
-    whom: ScanTarget,
+    target: ScanTarget,
     seen: &mut (impl Stream<Item = AdapterEvent> + Unpin),
     notes: &mpsc::Sender<TaskEvent>,
 ) {
     while let Some(event) = seen.next().await {
         let AdapterEvent::DeviceAdded(address) = event else { continue };
-        let sighting = match timeout(CALL_TIMEOUT, look(adapter, whom, address)).await {
+        let sighting = match timeout(CALL_TIMEOUT, read_sighting(adapter, target, address)).await {
             Ok(Ok(Some(sighting))) => sighting,
             // The device has gone again, or is only a cache entry.
             Ok(_) => continue,
@@ -143,18 +144,18 @@ async fn see(
 }
 
 /// Returns a device's advertised data, or `None` if it is out of range or not usable.
-async fn look(
+async fn read_sighting(
     adapter: &Adapter,
-    whom: ScanTarget,
+    target: ScanTarget,
     address: bluer::Address,
 ) -> Result<Option<Sighting>, bluer::Error> {
     let device = adapter.device(address)?;
-    if device.rssi().await?.is_none() || is_passing(address, device.address_type().await?) {
+    if device.rssi().await?.is_none() || is_non_resolvable(address, device.address_type().await?) {
         return Ok(None);
     }
     let data = device.service_data().await?.unwrap_or_default();
     let mut uuids = device.uuids().await?.unwrap_or_default();
-    if is_remembered(whom, &uuids) {
+    if has_cached_services(target, &uuids) {
         let used = device.is_connected().await? || device.is_paired().await?;
         if !used && !device.is_trusted().await? {
             // Remove the device so that BlueZ reports its next advertisement.
@@ -171,7 +172,7 @@ async fn look(
 /// Returns whether the address is a non-resolvable random one (top two bits zero). The kernel uses
 /// these for non-connectable advertisements, which a peripheral sends after a disconnection until
 /// it re-advertises.
-fn is_passing(address: bluer::Address, kind: AddressType) -> bool {
+fn is_non_resolvable(address: bluer::Address, kind: AddressType) -> bool {
     kind == AddressType::LeRandom && address.0[0] >> 6 == 0
 }
 
@@ -181,8 +182,9 @@ fn is_passing(address: bluer::Address, kind: AddressType) -> bool {
 /// BlueZ reports only one of the two, so the cache hides the session UUID of a payee that was once
 /// a peer. The payee's service may have been unregistered at that time, so a payee scan treats
 /// every previously connected device as a candidate.
-fn is_remembered(whom: ScanTarget, uuids: &HashSet<Uuid>) -> bool {
-    uuids.contains(&GENERIC_ACCESS) && (whom == ScanTarget::Payee || uuids.contains(&uuid(SERVICE)))
+fn has_cached_services(target: ScanTarget, uuids: &HashSet<Uuid>) -> bool {
+    uuids.contains(&GENERIC_ACCESS)
+        && (target == ScanTarget::Payee || uuids.contains(&uuid(SERVICE)))
 }
 
 /// Converts BlueZ's advertisement fields to a sighting.
@@ -200,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_bluez_hands_out_is_what_was_on_the_air() {
+    fn bluez_fields_match_decoded_advertisement() {
         let beacon = Beacon { fingerprint: [1; 6], id: [2; 4] };
         let data = HashMap::from([(uuid(SERVICE), beacon.encode().to_vec())]);
         let mesh = decode(&Advertisement::Mesh(beacon).encode());
@@ -211,25 +213,25 @@ mod tests {
     }
 
     #[test]
-    fn services_found_by_a_connection_are_told_from_advertised_ones() {
+    fn cached_services_differ_from_advertised_ones() {
         let advertised = HashSet::from([uuid(SERVICE)]);
         let whom = [ScanTarget::Mesh, ScanTarget::Payee];
-        let of = |uuids: &HashSet<Uuid>| whom.map(|whom| is_remembered(whom, uuids));
+        let of = |uuids: &HashSet<Uuid>| whom.map(|whom| has_cached_services(whom, uuids));
         assert_eq!(of(&advertised), [false, false], "a node whose system has no service data");
         assert_eq!(of(&HashSet::from([uuid(SERVICE), GENERIC_ACCESS])), [true, true]);
         assert_eq!(of(&HashSet::from([GENERIC_ACCESS])), [false, true], "perhaps one of ours");
     }
 
     #[test]
-    fn an_address_for_what_cannot_be_connected_to_is_known_by_its_first_bits() {
-        let of = |first, kind| is_passing(bluer::Address([first, 1, 2, 3, 4, 5]), kind);
+    fn top_bits_identify_non_resolvable_address() {
+        let of = |first, kind| is_non_resolvable(bluer::Address([first, 1, 2, 3, 4, 5]), kind);
         assert!(of(0x3b, AddressType::LeRandom));
         assert!(!of(0x7b, AddressType::LeRandom) && !of(0xfb, AddressType::LeRandom));
         assert!(!of(0x00, AddressType::LePublic));
     }
 
     #[test]
-    fn data_of_others_and_of_other_lengths_is_none() {
+    fn foreign_or_wrong_length_service_data_is_ignored() {
         for data in [(uuid([9; 16]), vec![0; 10]), (uuid(SERVICE), vec![0; 9])] {
             let seen = sighting(&HashMap::from([data]), &HashSet::new());
             assert_eq!(seen, Sighting::default());

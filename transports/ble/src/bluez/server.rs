@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::bluez::address::uuid;
 use crate::bluez::client;
-use crate::bluez::limits::{HANDLE_MIN, HANDLES, HANDLES_APART, NOTIFICATION_HEADER_BYTES};
+use crate::bluez::limits::{HANDLE_MIN, HANDLE_RANGES, HANDLE_STRIDE, NOTIFICATION_HEADER_BYTES};
 use crate::bluez::note::TaskEvent;
 use crate::limits::VALUE_BYTES_MAX;
 
@@ -33,7 +33,7 @@ pub(crate) type Notification = (ConnectionId, Vec<u8>);
 /// service from an earlier start, as BlueZ always does, rediscovers them only if the handles have
 /// changed. Otherwise it would read and write the wrong ones.
 pub(crate) fn fresh_handle(entropy: u16) -> NonZeroU16 {
-    NonZeroU16::MIN.saturating_add(HANDLE_MIN - 1 + entropy % HANDLES * HANDLES_APART)
+    NonZeroU16::MIN.saturating_add(HANDLE_MIN - 1 + entropy % HANDLE_RANGES * HANDLE_STRIDE)
 }
 
 /// Builds the GATT service to register with BlueZ, at `handle` or, if that is `None`, at any free
@@ -150,22 +150,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_notification_fits_the_mtu_and_an_attribute() {
+    fn notification_fits_mtu_and_attribute_limit() {
         assert_eq!([23, 185, 247, 517, 0].map(bytes_max), [18, 180, 242, 512, 0]);
     }
 
     #[test]
-    fn handles_of_two_starts_do_not_overlap() {
-        let handles: Vec<u16> = (0..HANDLES).map(|entropy| fresh_handle(entropy).get()).collect();
-        assert_eq!((handles[0], fresh_handle(HANDLES).get()), (HANDLE_MIN, HANDLE_MIN));
+    fn handle_ranges_do_not_overlap() {
+        let handles: Vec<u16> =
+            (0..HANDLE_RANGES).map(|entropy| fresh_handle(entropy).get()).collect();
+        assert_eq!((handles[0], fresh_handle(HANDLE_RANGES).get()), (HANDLE_MIN, HANDLE_MIN));
         // One handle for the service, two for each of three characteristics, and one for a
         // descriptor.
         assert!(handles.windows(2).all(|pair| pair[1] - pair[0] >= 8));
-        assert!(handles.iter().all(|handle| handle + HANDLES_APART <= 1_024));
+        assert!(handles.iter().all(|handle| handle + HANDLE_STRIDE <= 1_024));
     }
 
     #[test]
-    fn the_service_is_that_of_the_document() {
+    fn gatt_service_matches_specification() {
         let (notes, _) = mpsc::channel(1);
         let (_, info) = watch::channel([0; INFO_BYTES]);
         let (subscribed, _) = mpsc::channel(1);

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 use crate::bluez::bearer::Bearer;
 use crate::bluez::bus::Bus;
 use crate::bluez::limits::{
-    BACKLOG, CALL_TIMEOUT, NOTIFICATIONS_WINDOW, REFUSED_WAIT, WATCH_INTERVAL,
+    BACKLOG, CALL_TIMEOUT, NOTIFICATIONS_WINDOW, REFUSED_RETRY_DELAY, WATCH_INTERVAL,
 };
 use crate::bluez::note::TaskEvent;
 use crate::bluez::server::{self, Notification};
@@ -47,7 +47,7 @@ impl fmt::Debug for Station {
 }
 
 /// Monitor that detects the loss of an open adapter.
-pub(crate) struct Watch {
+pub(crate) struct AdapterMonitor {
     bus: Bus,
     /// The daemon's unique D-Bus name, which changes when it restarts.
     daemon: String,
@@ -59,7 +59,7 @@ impl Station {
     pub(crate) async fn open(
         config: &Config,
         notes: &mpsc::Sender<TaskEvent>,
-    ) -> Result<(Self, Watch), AdapterError> {
+    ) -> Result<(Self, AdapterMonitor), AdapterError> {
         let bus = Bus::open().await?;
         let daemon = bus.daemon().await?;
         let adapter = find_adapter(config).await?;
@@ -90,7 +90,7 @@ impl Station {
         let advertiser = tokio::spawn(advertiser::run(adapter.clone(), orders));
         let (scanning, orders) = watch::channel(scanner::ScanCommand::default());
         tasks.spawn(scanner::run(adapter.clone(), orders, notes.clone()));
-        let watch = Watch { bus, daemon, adapter: adapter.clone() };
+        let watch = AdapterMonitor { bus, daemon, adapter: adapter.clone() };
         let (_application, _tasks) = (application, tasks);
         let station = Station {
             adapter,
@@ -209,21 +209,21 @@ async fn accept(listener: SeqPacketListener, notes: mpsc::Sender<TaskEvent>) {
                 // The error may affect one connection or all. The adapter monitor detects adapter
                 // loss.
                 tracing::debug!(%error, "failed to accept L2CAP channel");
-                sleep(REFUSED_WAIT).await;
+                sleep(REFUSED_RETRY_DELAY).await;
             }
         }
     }
 }
 
-impl Watch {
+impl AdapterMonitor {
     /// Waits until the adapter becomes unusable and returns the reason.
     pub(crate) async fn lost(self) -> AdapterError {
         loop {
-            let told = async {
+            let signalled = async {
                 match timeout(CALL_TIMEOUT, self.adapter.events()).await {
                     Ok(Ok(events)) => {
                         let mut events = Box::pin(events);
-                        while events.next().await.is_some_and(|event| !tells(&event)) {}
+                        while events.next().await.is_some_and(|event| !is_power_change(&event)) {}
                     }
                     // Without signals, rely on polling.
                     _ => std::future::pending().await,
@@ -232,16 +232,16 @@ impl Watch {
             // A signal only triggers an early health check. The short sleep limits the rate of
             // checks when signals are frequent.
             tokio::select! {
-                () = told => sleep(Duration::from_millis(100)).await,
+                () = signalled => sleep(Duration::from_millis(100)).await,
                 () = sleep(WATCH_INTERVAL) => {}
             }
-            if let Err(error) = self.ask().await {
+            if let Err(error) = self.check_health().await {
                 return error;
             }
         }
     }
 
-    async fn ask(&self) -> Result<(), AdapterError> {
+    async fn check_health(&self) -> Result<(), AdapterError> {
         if self.bus.daemon().await? != self.daemon {
             return Err(AdapterError::DaemonRestarted);
         }
@@ -257,7 +257,7 @@ impl Watch {
 }
 
 /// Returns whether the event reports a change of the adapter's power state.
-fn tells(event: &AdapterEvent) -> bool {
+fn is_power_change(event: &AdapterEvent) -> bool {
     matches!(event, AdapterEvent::PropertyChanged(AdapterProperty::Powered(_)))
 }
 
@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_adapter_is_chosen_by_name_or_the_first_one() {
+    fn adapter_choice_uses_name_or_first() {
         let there = ["hci0".to_owned(), "hci1".to_owned()];
         assert_eq!(choose(None, &there), Some("hci0"));
         assert_eq!(choose(Some("hci1"), &there), Some("hci1"));

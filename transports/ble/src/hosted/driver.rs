@@ -91,13 +91,13 @@ impl Driver {
         self.pump.refuse_commands();
         self.release();
         self.pump.end_links();
-        self.settle(clock::now_ms());
+        self.run_until_idle(clock::now_ms());
         self.pump.flush().await;
     }
 
     /// Handles queued inputs, host reports and expired timers.
     pub(super) fn turn(&mut self, now_ms: u64) {
-        self.settle(now_ms);
+        self.run_until_idle(now_ms);
         for _ in 0..REPORTS_PER_TURN {
             let Some(report) = self.host.next_report() else { break };
             if let Some(input) = self.accept(now_ms, report) {
@@ -148,8 +148,8 @@ impl Driver {
         state.scan_failures = self.scanner.failures;
         for (address, id) in self.pump.radio.peers() {
             match id {
-                Some(_) => state.nearby.see(now_ms, address, id),
-                None => state.nearby.see_anonymous(now_ms),
+                Some(_) => state.nearby.record_node(now_ms, address, id),
+                None => state.nearby.record_anonymous(now_ms),
             }
         }
     }
@@ -203,9 +203,9 @@ impl Driver {
     fn sighted(&self, now_ms: u64, address: Address, sighting: Sighting) -> Option<Input> {
         let nearby = &mut self.host.state().nearby;
         if sighting.is_mesh() {
-            nearby.see(now_ms, address, sighting.beacon.map(|beacon| beacon.id));
+            nearby.record_node(now_ms, address, sighting.beacon.map(|beacon| beacon.id));
         } else if sighting.services.contains(&self.pump.radio.searched_session()?) {
-            nearby.see_anonymous(now_ms);
+            nearby.record_anonymous(now_ms);
         } else {
             return None;
         }
@@ -215,11 +215,11 @@ impl Driver {
 
     fn feed(&mut self, now_ms: u64, input: Input) {
         self.pump.input(input);
-        self.settle(now_ms);
+        self.run_until_idle(now_ms);
     }
 
     /// Runs the radio until it is idle.
-    fn settle(&mut self, now_ms: u64) {
+    fn run_until_idle(&mut self, now_ms: u64) {
         while let Some(outputs) = self.pump.step(now_ms) {
             let Adapter::On { psm } = self.adapter else { continue };
             // Update INFO first: it must not reveal the mesh beacon under a payment session's

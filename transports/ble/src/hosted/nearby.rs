@@ -29,7 +29,7 @@ struct Node {
 
 impl Nearby {
     /// Records a sighting of a mesh node.
-    pub(super) fn see(&mut self, now_ms: u64, address: Address, id: Option<[u8; 4]>) {
+    pub(super) fn record_node(&mut self, now_ms: u64, address: Address, id: Option<[u8; 4]>) {
         let id = id.or_else(|| self.nodes.iter().find(|node| node.address == address)?.id);
         self.nodes.retain(|node| node.address != address && (id.is_none() || node.id != id));
         if self.nodes.len() == CONTACTS_MAX {
@@ -40,7 +40,7 @@ impl Nearby {
 
     /// Records a sighting of a payer or payee. It could be any known node, so it counts only if
     /// there are none.
-    pub(super) fn see_anonymous(&mut self, now_ms: u64) {
+    pub(super) fn record_anonymous(&mut self, now_ms: u64) {
         self.anonymous_until_ms = now_ms + RECENT_MS;
     }
 

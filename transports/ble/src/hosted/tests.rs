@@ -54,7 +54,7 @@ fn linked(seed: u8) -> (Pair, LinkId) {
 }
 
 /// Returns two phones, with phone 0 connecting to address 9, which never responds.
-fn stuck() -> Pair {
+fn with_hanging_attempt() -> Pair {
     let mut pair = Pair::new();
     pair.phones[0].host.report(&encode(b's', 0, 9, 0, &Advertisement::Bare.encode()));
     pair.tick();
@@ -63,7 +63,7 @@ fn stuck() -> Pair {
 }
 
 #[test]
-fn fifty_payments_are_prompt_at_any_pace_within_the_scan_limit() {
+fn repeated_payments_stay_fast_within_scan_limit() {
     for pause_ms in [0, 1_100, 5_000, 23_000] {
         let (mut pair, _) = linked(0);
         for number in 1..=50 {
@@ -80,15 +80,15 @@ fn fifty_payments_are_prompt_at_any_pace_within_the_scan_limit() {
 }
 
 #[test]
-fn a_payment_cancels_a_mesh_attempt() {
-    let mut pair = stuck();
+fn payment_cancels_mesh_connection_attempt() {
+    let mut pair = with_hanging_attempt();
     assert!(pay(&mut pair, 1) <= 300);
     assert_eq!(pair.phones[0].times(b'X'), [40]);
 }
 
 #[test]
-fn an_attempt_times_out_and_a_late_connection_is_closed() {
-    let mut pair = stuck();
+fn connection_after_attempt_timeout_is_closed() {
+    let mut pair = with_hanging_attempt();
     pair.run(11_000);
     assert_eq!(pair.phones[0].times(b'X'), [10_020]);
     pair.phones[0].host.report(&encode(b'c', 7, 9, 20, &[]));
@@ -98,7 +98,7 @@ fn an_attempt_times_out_and_a_late_connection_is_closed() {
 }
 
 #[test]
-fn a_silent_channel_is_replaced_by_gatt_for_a_while() {
+fn silent_l2cap_falls_back_to_gatt_temporarily() {
     let mut pair = Pair::new();
     pair.channels_are_silent = true;
     assert!((2_000..3_200).contains(&pay(&mut pair, 1)));
@@ -108,7 +108,7 @@ fn a_silent_channel_is_replaced_by_gatt_for_a_while() {
 }
 
 #[test]
-fn unread_events_stop_the_sender_and_nothing_is_lost() {
+fn unread_events_apply_back_pressure_without_loss() {
     for (mut pair, link) in (0..8).map(linked) {
         pair.phones[1].reads_events = false;
         let mut sent = 0;
@@ -124,7 +124,7 @@ fn unread_events_stop_the_sender_and_nothing_is_lost() {
 }
 
 #[test]
-fn switching_off_ends_links_and_switching_on_recovers() {
+fn power_cycle_ends_links_then_recovers() {
     let (mut pair, _) = linked(0);
     pair.run(5_000);
     pair.phones[0].host.report(&encode(b'0', 0, 0, 1, &[]));
@@ -140,7 +140,7 @@ fn switching_off_ends_links_and_switching_on_recovers() {
 }
 
 #[test]
-fn waking_scans_at_once_but_leaves_a_start_for_a_payment() {
+fn wake_scans_but_reserves_start_for_payment() {
     let mut pair = Pair::new();
     pair.tick();
     for _ in 0..5 {
@@ -175,7 +175,7 @@ fn lost_and_long_scans_restart() {
 }
 
 #[test]
-fn a_node_counts_once_under_all_its_addresses() {
+fn nearby_count_deduplicates_rotating_addresses() {
     let (mut pair, _) = linked(0);
     pay(&mut pair, 1);
     pair.run(30_000);
@@ -193,7 +193,7 @@ fn a_node_counts_once_under_all_its_addresses() {
 }
 
 #[test]
-fn a_flood_is_bounded_and_leaks_no_connection() {
+fn report_flood_is_bounded_without_leaking_connections() {
     for kind in *b"srt" {
         let (mut pair, _) = linked(0);
         let host = pair.phones[0].host.clone();
@@ -211,7 +211,7 @@ fn a_flood_is_bounded_and_leaks_no_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn stopping_releases_the_radio_and_a_restart_finds_it_on() {
+async fn stop_releases_radio_and_allows_restart() {
     let host = Host::default();
     host.report(&encode(b'1', 0, 0, 129, &[]));
     host.report(&encode(b'p', 1, 1, 20, &[]));
@@ -233,7 +233,7 @@ async fn stopping_releases_the_radio_and_a_restart_finds_it_on() {
 
 proptest! {
     #[test]
-    fn arbitrary_reports_are_survived(
+    fn arbitrary_reports_do_not_panic(
         reports in prop::collection::vec((0..12_usize, 0..3_u64, any::<u32>(), 0..60_usize), 0..80),
     ) {
         let [mut phone, _] = Pair::new().phones;
@@ -251,7 +251,7 @@ proptest! {
 }
 
 #[test]
-fn on_demand_radio_scans_once_per_wake_and_still_syncs_with_a_sleeping_peer() {
+fn on_demand_scan_links_with_sleeping_peer() {
     for seed in 0..8 {
         let mut pair = Pair::seeded(seed);
         pair.phones.iter().for_each(|phone| phone.host.set_scans_on_demand(true));
@@ -272,7 +272,7 @@ fn on_demand_radio_scans_once_per_wake_and_still_syncs_with_a_sleeping_peer() {
 }
 
 #[test]
-fn repeated_radio_failures_are_reported_until_a_success() {
+fn repeated_radio_failures_are_reported_until_success() {
     let mut pair = Pair::new();
     pair.run(100);
     let host = pair.phones[0].host.clone();

@@ -9,9 +9,9 @@ use hundi_transports::ble::hint::Session;
 use crate::kit::{next, run_at};
 
 #[test]
-fn without_a_bus_it_says_so_goes_on_and_stops() {
+fn missing_dbus_is_reported_and_not_fatal() {
     let nowhere = "unix:path=/nonexistent/hundi-test-bus";
-    run_at(nowhere, "absent::without_a_bus_it_says_so_goes_on_and_stops", async {
+    run_at(nowhere, "absent::missing_dbus_is_reported_and_not_fatal", async {
         let started = Instant::now();
         let (handle, mut events) = start(Config::new(b"net")).unwrap();
         let first = next(&mut events).await.unwrap();

@@ -58,7 +58,7 @@ pub(crate) fn run_at(address: &str, name: &str, work: impl Future<Output = ()>) 
 
 /// Runs the test in a child process with a private system bus. `name` must be the calling test's
 /// full path.
-pub(crate) fn run_on_a_bus(name: &str, work: impl Future<Output = ()>) {
+pub(crate) fn run_on_private_bus(name: &str, work: impl Future<Output = ()>) {
     const INSIDE: &str = "HUNDI_TEST_INSIDE";
     if std::env::var(INSIDE).is_ok() {
         return tokio::runtime::Runtime::new().unwrap().block_on(work);

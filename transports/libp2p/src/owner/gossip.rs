@@ -13,7 +13,7 @@ use crate::counters::Limit;
 use crate::event::{Acceptance, Event, MessageId, PublishError};
 use crate::limits::GOSSIP_PENDING_MAX;
 
-use super::{Owner, order};
+use super::{Owner, request_close};
 
 /// Gossip messages that await the driver's validation, oldest first.
 #[derive(Debug, Default)]
@@ -101,7 +101,7 @@ impl Owner {
             if let Some(link) = self.links.get_mut(&source)
                 && !link.rejects.try_take(now, 1)
             {
-                order(link, CloseReason::Misbehaved);
+                request_close(link, CloseReason::Misbehaved);
             }
         }
     }
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_without_a_verdict_are_bounded_and_the_oldest_go() {
+    fn full_pending_gossip_evicts_oldest() {
         let mut pending = PendingGossip::default();
         let source = PeerId::random();
         let id = |number: usize| MessageId::of(&number.to_le_bytes());

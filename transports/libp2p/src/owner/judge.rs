@@ -15,13 +15,13 @@ use tokio::sync::{mpsc, watch};
 use crate::counters::Limit;
 use crate::limits::{GOSSIP_REJECTS, OPENING_TIMEOUT, ROTATION_INTERVAL, SEND_WINDOW_MESSAGES};
 use crate::opening::Admission;
-use crate::task::{AdmittedLink, Judgement, Outcome};
+use crate::task::{AdmissionDecision, AdmittedLink, Outcome};
 
-use super::{Dial, Link, Owner, PendingAdmission, Phase, jitter, order};
+use super::{Dial, Link, Owner, PendingAdmission, Phase, jitter, request_close};
 
 impl Owner {
     /// Decides whether a stream becomes the link with its peer.
-    pub(super) fn judge(&mut self, waiting: PendingAdmission) {
+    pub(super) fn decide_admission(&mut self, waiting: PendingAdmission) {
         let connection = self.connections.get(&waiting.connection);
         let Some(connection) = connection.filter(|connection| !connection.closed) else {
             // The connection has closed. Dropping the reply channel tells its task.
@@ -37,7 +37,7 @@ impl Owner {
             if self.me.to_bytes() > peer.to_bytes() {
                 // The peer has the lower id and accepted this stream, so it must have lost the
                 // older link.
-                order(older, CloseReason::Replaced);
+                request_close(older, CloseReason::Replaced);
                 self.swarm.close_connection(older.connection);
                 self.waiting.insert(peer, waiting);
                 return;
@@ -52,17 +52,17 @@ impl Owner {
             None
         };
         let judgement = match refusal {
-            Some(admission) => Judgement::Refuse(admission),
+            Some(admission) => AdmissionDecision::Refuse(admission),
             None => {
                 let admitted = self.admit(peer, waiting.connection, addresses);
                 let ports = waiting.listening.iter().map(SocketAddr::port);
                 let observed = ports.map(|port| SocketAddr::new(remote.ip(), port));
                 self.shared.listed.verify(admitted.link, observed.chain(dialled));
-                if let Some(Dial { address, asked: false }) = dial {
+                if let Some(Dial { address, is_explicit: false }) = dial {
                     self.targets.dial_succeeded(self.now(), address);
                 }
                 self.mark_linked();
-                Judgement::Admit(admitted)
+                AdmissionDecision::Admit(admitted)
             }
         };
         // If the task has exited, its `Ended` report is already queued.
@@ -84,14 +84,15 @@ impl Owner {
         let gossip = Bucket::new(self.limits.gossip_per_link, now);
         let rejects = Bucket::new(GOSSIP_REJECTS, now);
         let (orders_kept, up) = (orders_sender, false);
-        let kept = Link { link, connection, addresses, orders: orders_kept, up, gossip, rejects };
+        let kept =
+            Link { link, connection, addresses, close_request: orders_kept, up, gossip, rejects };
         self.links.insert(peer, kept);
-        AdmittedLink { link, window, orders }
+        AdmittedLink { link, window, close_request: orders }
     }
 
     pub(super) fn on_ended(&mut self, id: ConnectionId, outcome: Outcome) {
         self.swarm.close_connection(id);
-        let was_link = self.forget_link(id, outcome);
+        let was_link = self.remove_link(id, outcome);
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
@@ -107,7 +108,7 @@ impl Owner {
                     Some(link) => {
                         link.addresses.insert(dial.address);
                         self.shared.listed.verify(link.link, [dial.address]);
-                        if dial.asked {
+                        if dial.is_explicit {
                             link.addresses.iter().for_each(|address| self.targets.pin(*address));
                         }
                         self.targets.linked(self.now(), dial.address);
@@ -129,12 +130,12 @@ impl Owner {
             (Outcome::Failed, Some(dial)) => self.dial_failed(dial, "the handshake failed"),
         }
         if was_link && let Some(waiting) = self.waiting.remove(&peer) {
-            self.judge(waiting);
+            self.decide_admission(waiting);
         }
     }
 
     /// Removes the connection's link and schedules redials. Returns whether it had a link.
-    fn forget_link(&mut self, id: ConnectionId, outcome: Outcome) -> bool {
+    fn remove_link(&mut self, id: ConnectionId, outcome: Outcome) -> bool {
         let found = self.links.iter().find(|(_, link)| link.connection == id);
         let Some(peer) = found.map(|(peer, _)| *peer) else {
             return false;

@@ -14,7 +14,7 @@ use crate::address::{from_multiaddr, is_dialable};
 use crate::counters::Limit;
 use crate::limits::{MDNS_QUERY_INTERVAL, NEIGHBOURS_DIALLED_MAX};
 
-use super::{Owner, jitter, order};
+use super::{Owner, jitter, request_close};
 
 impl Owner {
     pub(super) fn on_mdns(&mut self, event: mdns::Event) {
@@ -82,7 +82,7 @@ impl Owner {
             dial.is_some_and(|dial| dial.address == address)
         });
         if let Some(link) = oldest {
-            order(link, CloseReason::ClosedHere);
+            request_close(link, CloseReason::ClosedHere);
         }
     }
 }

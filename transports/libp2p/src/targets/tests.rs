@@ -11,7 +11,7 @@ fn list(ports: &[u16]) -> Option<BTreeSet<SocketAddr>> {
 }
 
 #[test]
-fn waits_grow_to_the_longest_and_never_hurry() {
+fn redial_backoff_grows_to_maximum() {
     let mut targets = Targets::default();
     let mut now = Duration::ZERO;
     targets.set_list(now, list(&[1]));
@@ -32,7 +32,7 @@ fn waits_grow_to_the_longest_and_never_hurry() {
 }
 
 #[test]
-fn a_link_stops_dialling_and_its_end_starts_it_again() {
+fn dialling_pauses_while_linked() {
     let mut targets = Targets::default();
     targets.set_list(Duration::ZERO, list(&[1]));
     assert_eq!(targets.take_due(Duration::ZERO), [address(1)]);
@@ -44,7 +44,7 @@ fn a_link_stops_dialling_and_its_end_starts_it_again() {
 }
 
 #[test]
-fn a_link_that_ends_at_once_is_dialled_less_and_less_often() {
+fn short_lived_links_increase_backoff() {
     let (mut targets, mut now) = (Targets::default(), Duration::ZERO);
     targets.set_list(now, list(&[1]));
     let mut waits = Vec::new();
@@ -61,7 +61,7 @@ fn a_link_that_ends_at_once_is_dialled_less_and_less_often() {
 }
 
 #[test]
-fn an_address_lives_as_long_as_anybody_announces_it() {
+fn address_stays_until_all_announcements_expire() {
     let (mut targets, now) = (Targets::default(), Duration::ZERO);
     let [before, after] = [PeerId::random(), PeerId::random()];
     // The node restarts at the same address with a new peer id.
@@ -75,7 +75,7 @@ fn an_address_lives_as_long_as_anybody_announces_it() {
 }
 
 #[test]
-fn the_list_decides_who_is_reachable_and_hides_what_was_discovered() {
+fn reach_list_excludes_discovered_addresses() {
     let mut targets = Targets::default();
     let peer = PeerId::random();
     targets.discovered(Duration::ZERO, address(7), peer, 0);
@@ -92,7 +92,7 @@ fn the_list_decides_who_is_reachable_and_hides_what_was_discovered() {
 }
 
 #[test]
-fn peers_are_dialled_and_exclude_nobody() {
+fn configured_peers_are_dialled_without_excluding_others() {
     let mut targets = Targets::default();
     targets.set_peers(Duration::ZERO, list(&[3]).unwrap());
     assert!(targets.is_reachable([address(9)].iter()));
@@ -106,7 +106,7 @@ const START: Duration = Duration::ZERO;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns a scheduler that has discovered neighbours on ports 1 to `count`.
-fn crowd(count: usize) -> Targets {
+fn with_neighbours(count: usize) -> Targets {
     let mut targets = Targets::default();
     for port in 1..=u16::try_from(count).unwrap() {
         targets.discovered(START, address(port), PeerId::random(), 0);
@@ -136,8 +136,8 @@ fn evicted_by_listed(peer: PeerId) -> Targets {
 }
 
 #[test]
-fn crowd_is_dialled_twelve_at_a_time() {
-    let mut targets = crowd(72);
+fn neighbours_are_dialled_twelve_at_once() {
+    let mut targets = with_neighbours(72);
     let first = targets.take_due(START);
     assert_eq!(first.len(), 12);
     assert_eq!(targets.next_due(), None, "nothing to wake for while all slots are dialling");
@@ -149,7 +149,7 @@ fn crowd_is_dialled_twelve_at_a_time() {
 
 #[test]
 fn listed_peers_and_inbound_links_take_no_slot() {
-    let mut targets = crowd(72);
+    let mut targets = with_neighbours(72);
     (1..=20).for_each(|port| targets.linked(START, address(port)));
     assert_eq!(connect_due(&mut targets, START).len(), NEIGHBOURS_DIALLED_MAX);
     targets.set_peers(START, (60..=90).map(address).collect());
@@ -160,8 +160,8 @@ fn listed_peers_and_inbound_links_take_no_slot() {
 }
 
 #[test]
-fn rotation_meets_everybody_at_one_link_per_turn() {
-    let (mut targets, mut now) = (crowd(72), START);
+fn rotation_reaches_every_neighbour() {
+    let (mut targets, mut now) = (with_neighbours(72), START);
     let mut met: BTreeSet<_> = connect_due(&mut targets, now).into_iter().collect();
     for turn in 1..=60 {
         assert_eq!(targets.take_rotation(now), None);
@@ -178,7 +178,7 @@ fn rotation_meets_everybody_at_one_link_per_turn() {
 
 #[test]
 fn small_network_never_rotates() {
-    let mut targets = crowd(NEIGHBOURS_DIALLED_MAX);
+    let mut targets = with_neighbours(NEIGHBOURS_DIALLED_MAX);
     connect_due(&mut targets, START);
     assert_eq!(targets.next_due(), None);
     assert_eq!(targets.take_rotation(100 * ROTATION_INTERVAL), None);
@@ -186,7 +186,7 @@ fn small_network_never_rotates() {
 
 #[test]
 fn explicitly_dialled_link_is_not_rotated() {
-    let mut targets = crowd(72);
+    let mut targets = with_neighbours(72);
     let oldest = connect_due(&mut targets, START)[0];
     targets.pin(oldest);
     assert_eq!(connect_due(&mut targets, SECOND).len(), 1);
@@ -203,7 +203,7 @@ fn nodes_choose_different_neighbours() {
 }
 
 #[test]
-fn evicting_neighbour_is_left_alone_until_it_restarts() {
+fn neighbour_restart_ends_eviction_wait() {
     let (mut targets, peer) = (Targets::default(), PeerId::random());
     targets.discovered(START, address(1), peer, 0);
     connect_due(&mut targets, START);
@@ -218,7 +218,7 @@ fn evicting_neighbour_is_left_alone_until_it_restarts() {
 }
 
 #[test]
-fn evicting_listed_peer_is_probed_but_not_linked_for_a_minute() {
+fn listed_peer_is_only_probed_after_eviction() {
     let peer = PeerId::random();
     let mut targets = evicted_by_listed(peer);
     let mut probes_s = Vec::new();
@@ -248,8 +248,8 @@ fn stopped_listed_peer_is_redialled_promptly() {
 }
 
 #[test]
-fn full_table_takes_newcomers_and_keeps_its_links() {
-    let mut targets = crowd(DISCOVERED_MAX);
+fn full_table_admits_newcomers_and_keeps_links() {
+    let mut targets = with_neighbours(DISCOVERED_MAX);
     let linked = connect_due(&mut targets, START);
     for port in 1_000..2_000 {
         assert!(targets.discovered(START, address(port), PeerId::random(), 0));
@@ -262,7 +262,7 @@ fn full_table_takes_newcomers_and_keeps_its_links() {
 #[test]
 fn address_survives_many_restarts() {
     let mut targets = Targets::default();
-    let peers: Vec<_> = (0..2 * PEERS_AT_ONE_ADDRESS).map(|_| PeerId::random()).collect();
+    let peers: Vec<_> = (0..2 * PEERS_PER_ADDRESS_MAX).map(|_| PeerId::random()).collect();
     for peer in &peers {
         targets.discovered(START, address(1), *peer, 0);
     }

@@ -14,7 +14,7 @@ struct Rig {
     pipe: DuplexStream,
     events: mpsc::Receiver<Event>,
     outcome: oneshot::Receiver<Outcome>,
-    orders: watch::Sender<Option<CloseReason>>,
+    close_request: watch::Sender<Option<CloseReason>>,
     window: mpsc::Sender<Vec<u8>>,
 }
 
@@ -51,13 +51,13 @@ fn rig(decides: bool, limits: Limits) -> Rig {
         let mut admitted = Some(AdmittedLink {
             link: LinkId(1),
             window: window_receiver,
-            orders: orders_receiver,
+            close_request: orders_receiver,
         });
         let mut outcome_sender = Some(outcome_sender);
         while let Some(report) = reports_receiver.recv().await {
             match report {
-                Report::Judge { reply, .. } => {
-                    let _ = reply.send(Judgement::Admit(admitted.take().unwrap()));
+                Report::RequestAdmission { reply, .. } => {
+                    let _ = reply.send(AdmissionDecision::Admit(admitted.take().unwrap()));
                 }
                 Report::Up { .. } => {}
                 Report::Ended { outcome, .. } => {
@@ -67,7 +67,7 @@ fn rig(decides: bool, limits: Limits) -> Rig {
         }
     });
     tokio::spawn(run(stream.compat(), context));
-    Rig { pipe, events, outcome, orders, window }
+    Rig { pipe, events, outcome, close_request: orders, window }
 }
 
 fn framed(body: &[u8]) -> Vec<u8> {
@@ -110,7 +110,7 @@ impl Rig {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_opening_makes_no_link() {
+async fn invalid_handshake_creates_no_link() {
     let mut version = honest_opening();
     version[2] = 9;
     let too_long = (u16::try_from(OPENING_BYTES_MAX).unwrap() + 1).to_le_bytes().to_vec();
@@ -126,7 +126,7 @@ async fn what_is_no_opening_makes_no_link() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_opening_that_stops_is_given_up() {
+async fn stalled_handshake_times_out() {
     for sent in 0..honest_opening().len() {
         let mut rig = rig(true, Limits::default());
         rig.pipe.write_all(&honest_opening()[..sent]).await.unwrap();
@@ -137,7 +137,7 @@ async fn an_opening_that_stops_is_given_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_is_understood() {
+async fn peer_refusal_is_reported() {
     for (byte, admission) in
         [(1, Admission::Duplicate), (2, Admission::NotReachable), (3, Admission::Full)]
     {
@@ -152,7 +152,7 @@ async fn a_refusal_is_understood() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_breaks_the_rules_of_a_link_is_told_so() {
+async fn protocol_violation_gets_misbehaved_goodbye() {
     let too_long = (u16::try_from(SIGNAL_BYTES_MAX).unwrap() + 1).to_le_bytes().to_vec();
     for garbage in [too_long, framed(&[]), framed(&[0]), framed(&[7, 1]), framed(&[2, 9])] {
         let mut rig = rig(true, Limits::default());
@@ -168,7 +168,7 @@ async fn who_breaks_the_rules_of_a_link_is_told_so() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_end_without_a_goodbye_is_a_cut_and_parts_are_discarded() {
+async fn abrupt_end_discards_partial_frame() {
     let whole = framed(&signal::encode_message(&[7; 50]));
     for part in 0..whole.len() {
         let mut rig = rig(false, Limits::default());
@@ -181,7 +181,7 @@ async fn an_end_without_a_goodbye_is_a_cut_and_parts_are_discarded() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_is_filled_here_and_ends_the_link_there() {
+async fn silent_peer_gets_keep_alives_then_times_out() {
     let mut rig = rig(true, Limits::default());
     rig.open().await;
     let began = Instant::now();
@@ -194,7 +194,7 @@ async fn silence_is_filled_here_and_ends_the_link_there() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn keep_alives_keep_a_link() {
+async fn keep_alives_prevent_timeout() {
     let mut rig = rig(true, Limits::default());
     rig.open().await;
     for _ in 0..20 {
@@ -207,7 +207,7 @@ async fn keep_alives_keep_a_link() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn bytes_come_in_at_their_rate() {
+async fn inbound_bytes_are_rate_limited() {
     let rate = Rate { per_second: 10_000, burst: 20_000 };
     let mut rig = rig(true, Limits { bytes_per_link: rate, ..Limits::default() });
     rig.open().await;
@@ -225,11 +225,11 @@ async fn bytes_come_in_at_their_rate() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_to_close_is_polite_and_has_an_end() {
+async fn close_flushes_queue_and_sends_goodbye() {
     let mut rig = rig(true, Limits::default());
     rig.open().await;
     rig.window.send(vec![5; 3]).await.unwrap();
-    rig.orders.send(Some(CloseReason::ClosedHere)).unwrap();
+    rig.close_request.send(Some(CloseReason::ClosedHere)).unwrap();
     assert_eq!(signal::decode(&rig.frame().await), Ok(Signal::Message(vec![5; 3])));
     let goodbye = Signal::Goodbye(Farewell::Closed);
     assert_eq!(signal::decode(&rig.frame().await), Ok(goodbye));
@@ -240,14 +240,14 @@ async fn an_order_to_close_is_polite_and_has_an_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_reads_nothing_cannot_hold_a_link_open() {
+async fn stalled_reader_cannot_block_close() {
     for reason in [CloseReason::ClosedHere, CloseReason::NotReachable] {
         let mut rig = rig(true, Limits::default());
         rig.open().await;
         for _ in 0..4 {
             rig.window.send(vec![5; 30_000]).await.unwrap();
         }
-        rig.orders.send(Some(reason)).unwrap();
+        rig.close_request.send(Some(reason)).unwrap();
         let began = Instant::now();
         assert_eq!(rig.down().await, (vec![], reason));
         let allowed =
@@ -259,7 +259,7 @@ async fn who_reads_nothing_cannot_hold_a_link_open() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn arbitrary_bytes_at_any_stage_end_in_order(
+    fn arbitrary_input_ends_task_cleanly(
         open in any::<bool>(),
         decides in any::<bool>(),
         bytes in proptest::collection::vec(any::<u8>(), 0..400),

@@ -9,11 +9,11 @@ use hundi_transport_libp2p::{Acceptance, Config, Event, Limits, MessageId, Publi
 use hundi_transports::link::CloseReason;
 use hundi_transports::rate::Rate;
 
-use crate::kit::{Node, link, loopback, patient};
+use crate::kit::{Node, link, loopback, with_timeout};
 
 /// Publishes probe messages at `from` until one reaches `to` through `between`, which proves that
 /// the subscriptions have propagated.
-async fn carry(from: &mut Node, between: &mut Node, to: &mut Node) {
+async fn wait_for_gossip_path(from: &mut Node, between: &mut Node, to: &mut Node) {
     let saying = async {
         for number in 0_u32.. {
             let bytes = [b"until heard ".as_slice(), &number.to_le_bytes()].concat();
@@ -36,7 +36,7 @@ async fn carry(from: &mut Node, between: &mut Node, to: &mut Node) {
 }
 
 /// Waits for the gossip message `wanted` and applies `verdict`, skipping leftover probe messages.
-async fn hear(node: &mut Node, wanted: &[u8], verdict: Option<Acceptance>) {
+async fn expect_gossip(node: &mut Node, wanted: &[u8], verdict: Option<Acceptance>) {
     loop {
         let (message, _, bytes) = node.gossip().await;
         let left_over = bytes.starts_with(b"until heard");
@@ -52,14 +52,14 @@ async fn hear(node: &mut Node, wanted: &[u8], verdict: Option<Acceptance>) {
 }
 
 #[tokio::test]
-async fn only_what_is_accepted_goes_further() {
+async fn only_accepted_gossip_is_forwarded() {
     // Three nodes in a line: A and C are linked only to B.
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let mut c = Node::start(loopback()).await;
     link(&mut a, &mut b).await;
     link(&mut c, &mut b).await;
-    carry(&mut a, &mut b, &mut c).await;
-    carry(&mut c, &mut b, &mut a).await;
+    wait_for_gossip_path(&mut a, &mut b, &mut c).await;
+    wait_for_gossip_path(&mut c, &mut b, &mut a).await;
     // Publish the accepted message last: any wrongly forwarded message would arrive before it.
     for (text, verdict) in [
         (&b"ignored"[..], Some(Acceptance::Ignore)),
@@ -68,13 +68,13 @@ async fn only_what_is_accepted_goes_further() {
         (b"accepted", Some(Acceptance::Accept)),
     ] {
         a.publish(text).await;
-        hear(&mut b, text, verdict).await;
+        expect_gossip(&mut b, text, verdict).await;
     }
-    hear(&mut c, b"accepted", Some(Acceptance::Accept)).await;
+    expect_gossip(&mut c, b"accepted", Some(Acceptance::Accept)).await;
     // In the reverse direction, C's message reaches A through B.
     c.publish(b"answer").await;
-    hear(&mut b, b"answer", Some(Acceptance::Accept)).await;
-    hear(&mut a, b"answer", Some(Acceptance::Accept)).await;
+    expect_gossip(&mut b, b"answer", Some(Acceptance::Accept)).await;
+    expect_gossip(&mut a, b"answer", Some(Acceptance::Accept)).await;
     for node in [a, b, c] {
         let rest = node.stop().await;
         let left_over = |event: &Event| match event {
@@ -86,24 +86,24 @@ async fn only_what_is_accepted_goes_further() {
 }
 
 #[tokio::test]
-async fn copies_collapse_and_limits_hold() {
+async fn duplicate_and_oversized_gossip_is_refused() {
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     assert_eq!(a.handle.publish(vec![1]).await, Err(PublishError::NoPeers));
     link(&mut a, &mut b).await;
     a.publish(b"once").await;
     assert_eq!(a.handle.publish(b"once".to_vec()).await, Err(PublishError::Known));
-    b.judge_until(b"once", Acceptance::Accept).await;
+    b.validate_until(b"once", Acceptance::Accept).await;
     assert_eq!(b.handle.publish(b"once".to_vec()).await, Err(PublishError::Known));
     let longest = vec![7; GOSSIP_BYTES_MAX];
     a.publish(&longest).await;
-    b.judge_until(&longest, Acceptance::Accept).await;
+    b.validate_until(&longest, Acceptance::Accept).await;
     let (bytes, bytes_max) = (GOSSIP_BYTES_MAX + 1, GOSSIP_BYTES_MAX);
     let too_long = a.handle.publish(vec![7; bytes]).await;
     assert_eq!(too_long, Err(PublishError::TooLong { bytes, bytes_max }));
 }
 
 #[tokio::test]
-async fn ten_peers_all_hear_each_other() {
+async fn gossip_reaches_all_peers_in_ring() {
     let mut nodes = Vec::new();
     for _ in 0..10 {
         nodes.push(Node::start(loopback()).await);
@@ -150,12 +150,12 @@ async fn ten_peers_all_hear_each_other() {
         }));
     }
     for task in tasks {
-        patient("everyone hears everyone", task).await.unwrap();
+        with_timeout("everyone hears everyone", task).await.unwrap();
     }
 }
 
 #[tokio::test]
-async fn a_flooder_is_ignored_above_its_rate() {
+async fn gossip_above_rate_limit_is_dropped() {
     const COUNT: u64 = 200;
     let rate = Rate { per_second: 1, burst: 5 };
     let limits = Limits { gossip_per_link: rate, ..Limits::default() };
@@ -180,7 +180,7 @@ async fn a_flooder_is_ignored_above_its_rate() {
 }
 
 #[tokio::test]
-async fn a_peer_of_rejected_gossip_loses_its_link() {
+async fn repeated_rejected_gossip_closes_link() {
     let (mut a, mut b) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_a, at_b) = link(&mut a, &mut b).await;
     let publishing = async {
@@ -202,7 +202,7 @@ async fn a_peer_of_rejected_gossip_loses_its_link() {
         }
     };
     let down = tokio::select! {
-        down = patient("misbehaved", judging) => down,
+        down = with_timeout("misbehaved", judging) => down,
         () = publishing => unreachable!(),
     };
     assert_eq!(down, (at_b.link, CloseReason::Misbehaved));

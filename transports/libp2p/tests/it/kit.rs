@@ -9,7 +9,7 @@ use hundi_transports::conformance::PATIENCE;
 use hundi_transports::link::{CloseReason, LinkId, LinkInfo};
 use tokio::time::timeout;
 
-pub(crate) async fn patient<T>(what: &str, future: impl Future<Output = T>) -> T {
+pub(crate) async fn with_timeout<T>(what: &str, future: impl Future<Output = T>) -> T {
     timeout(PATIENCE, future).await.unwrap_or_else(|_| panic!("hangs: {what}"))
 }
 
@@ -28,7 +28,7 @@ pub(crate) struct Node {
 impl Node {
     pub(crate) async fn start(config: Config) -> Self {
         let (handle, mut events) = start(config).await.unwrap();
-        let event = patient("listening", events.next()).await;
+        let event = with_timeout("listening", events.next()).await;
         let Some(Event::Listening { address }) = event else {
             panic!("listening comes first: {event:?}");
         };
@@ -56,7 +56,7 @@ impl Node {
             return found;
         }
         loop {
-            let event = patient(what, self.events.next()).await;
+            let event = with_timeout(what, self.events.next()).await;
             let event = event.unwrap_or_else(|| panic!("stopped before {what}"));
             match pick(&event) {
                 Some(found) => return found,
@@ -98,7 +98,7 @@ impl Node {
     }
 
     /// Validates every gossip message with `verdict` until `wanted` arrives.
-    pub(crate) async fn judge_until(&mut self, wanted: &[u8], verdict: Acceptance) {
+    pub(crate) async fn validate_until(&mut self, wanted: &[u8], verdict: Acceptance) {
         loop {
             let (message, _, bytes) = self.gossip().await;
             self.handle.validate(message, verdict).await;
@@ -116,7 +116,7 @@ impl Node {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
-        patient("publish", publishing).await;
+        with_timeout("publish", publishing).await;
     }
 
     /// Returns the events that were skipped so far.
@@ -128,7 +128,7 @@ impl Node {
     pub(crate) async fn stop(mut self) -> Vec<Event> {
         self.handle.stop().await;
         let mut events = Vec::new();
-        while let Some(event) = patient("stop", self.next()).await {
+        while let Some(event) = with_timeout("stop", self.next()).await {
             events.push(event);
         }
         events

@@ -8,7 +8,7 @@ use hundi_transports::rate::Rate;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 
-use crate::kit::{Node, link, loopback, patient};
+use crate::kit::{Node, link, loopback, with_timeout};
 
 /// Returns the links that are still up after `events`, and asserts that no two overlapped.
 fn links_up(events: &[Event]) -> Vec<LinkId> {
@@ -27,7 +27,7 @@ fn links_up(events: &[Event]) -> Vec<LinkId> {
 }
 
 #[tokio::test]
-async fn both_dialling_at_once_end_in_one_link() {
+async fn simultaneous_dials_yield_one_link() {
     for _ in 0..20 {
         let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
         let (to_two, to_one) = (two.address, one.address);
@@ -57,7 +57,7 @@ async fn both_dialling_at_once_end_in_one_link() {
 }
 
 #[tokio::test]
-async fn a_second_dial_makes_no_second_link() {
+async fn repeated_dial_creates_no_second_link() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_one, at_two) = link(&mut one, &mut two).await;
     // Dial the peer's known address, and a proxy address that leads to the same peer.
@@ -76,7 +76,7 @@ async fn a_second_dial_makes_no_second_link() {
 }
 
 #[tokio::test]
-async fn a_link_can_be_made_again_after_its_end() {
+async fn closed_link_can_be_redialled() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let mut hashes = std::collections::BTreeSet::new();
     for round in 0..4 {
@@ -94,7 +94,7 @@ async fn a_link_can_be_made_again_after_its_end() {
 }
 
 #[tokio::test]
-async fn two_networks_never_mix() {
+async fn dial_to_other_network_fails() {
     let mut one = Node::start(loopback()).await;
     let two = Node::start(Config::new("other", vec!["127.0.0.1:0".parse().unwrap()])).await;
     one.handle.dial(two.address).await.unwrap();
@@ -112,7 +112,7 @@ async fn two_networks_never_mix() {
 }
 
 #[tokio::test]
-async fn dialling_nobody_says_so() {
+async fn failed_dial_is_reported() {
     let mut node = Node::start(loopback()).await;
     // Bind the port without listening, so that no other test can use it.
     let nobody = TcpSocket::new_v4().unwrap();
@@ -128,7 +128,7 @@ async fn dialling_nobody_says_so() {
 }
 
 #[tokio::test]
-async fn a_taken_port_is_named() {
+async fn start_rejects_used_port_and_invalid_tag() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap();
     match start(Config::new("test", vec![address])).await {
@@ -142,7 +142,7 @@ async fn a_taken_port_is_named() {
 }
 
 #[tokio::test]
-async fn garbage_on_the_port_harms_nobody() {
+async fn listener_survives_garbage_input() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     for garbage in
         [&b"GET / HTTP/1.1\r\n\r\n"[..], &[0xff; 5_000], b"\x13/multistream/1.0.0\n\xff\xff"]
@@ -151,13 +151,13 @@ async fn garbage_on_the_port_harms_nobody() {
         let _ = stream.write_all(garbage).await;
         let mut answer = Vec::new();
         let _ = stream.shutdown().await;
-        let _ = patient("the end of garbage", stream.read_to_end(&mut answer)).await;
+        let _ = with_timeout("the end of garbage", stream.read_to_end(&mut answer)).await;
     }
     link(&mut two, &mut one).await;
 }
 
 #[tokio::test]
-async fn a_link_brings_no_more_than_its_rate() {
+async fn inbound_messages_are_rate_limited() {
     const COUNT: u64 = 60;
     let rate = Rate { per_second: 50, burst: 10 };
     let limits = Limits { messages_per_link: rate, ..Limits::default() };
@@ -183,7 +183,7 @@ async fn a_link_brings_no_more_than_its_rate() {
 }
 
 #[tokio::test]
-async fn an_address_opens_no_more_connections_than_its_rate() {
+async fn connections_per_address_are_rate_limited() {
     let rate = Rate { per_second: 1, burst: 5 };
     let limits = Limits { connections_per_address: rate, ..Limits::default() };
     let node = Node::start(Config { limits, ..loopback() }).await;
@@ -195,7 +195,7 @@ async fn an_address_opens_no_more_connections_than_its_rate() {
         let _ = stream.write_all(hello).await;
         let mut answer = [0; 20];
         // A refused connection is closed without a response.
-        if patient("an answer", stream.read_exact(&mut answer)).await.is_ok() {
+        if with_timeout("an answer", stream.read_exact(&mut answer)).await.is_ok() {
             greeted += 1;
         }
     }
@@ -204,7 +204,7 @@ async fn an_address_opens_no_more_connections_than_its_rate() {
 }
 
 #[tokio::test]
-async fn links_are_limited() {
+async fn link_limit_refuses_extra_peer() {
     let limits = Limits { links: 2, ..Limits::default() };
     let mut hub = Node::start(Config { limits, ..loopback() }).await;
     let mut spokes = Vec::new();
@@ -232,7 +232,7 @@ async fn links_are_limited() {
 }
 
 #[tokio::test]
-async fn stopping_says_goodbye_and_ends_the_events() {
+async fn stop_closes_links_and_ends_event_stream() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_one, at_two) = link(&mut one, &mut two).await;
     one.handle.send(at_one.link, vec![1]).await.unwrap();
@@ -244,5 +244,5 @@ async fn stopping_says_goodbye_and_ends_the_events() {
     let handle = two.handle.clone();
     drop(two);
     let dial = async { while handle.dial("127.0.0.1:9".parse().unwrap()).await.is_ok() {} };
-    patient("stop without a driver", dial).await;
+    with_timeout("stop without a driver", dial).await;
 }

@@ -16,7 +16,7 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use crate::kit::Node;
 
 /// Two network namespaces joined by a veth pair, deleted on drop.
-struct Cable {
+struct NamespacePair {
     names: [String; 2],
 }
 
@@ -32,10 +32,10 @@ fn ip(arguments: &str) {
     );
 }
 
-impl Cable {
+impl NamespacePair {
     fn new(test: &str) -> Self {
         let names = ["a", "b"].map(|side| format!("hundi-{test}-{}-{side}", std::process::id()));
-        let cable = Cable { names };
+        let cable = NamespacePair { names };
         let [a, b] = &cable.names;
         ip(&format!("netns add {a}"));
         ip(&format!("netns add {b}"));
@@ -70,7 +70,7 @@ impl Cable {
     }
 }
 
-impl Drop for Cable {
+impl Drop for NamespacePair {
     fn drop(&mut self) {
         for name in &self.names {
             let _ = Command::new("ip").args(["netns", "delete", name]).output();
@@ -78,14 +78,14 @@ impl Drop for Cable {
     }
 }
 
-fn found<T>(receiver: &mpsc::Receiver<T>) -> T {
+fn wait_for_result<T>(receiver: &mpsc::Receiver<T>) -> T {
     receiver.recv_timeout(PATIENCE).expect("one side found nobody or panicked")
 }
 
 #[test]
 #[ignore = "quick: needs netns"]
-fn two_nodes_on_one_lan_find_each_other() {
-    let cable = Cable::new("find");
+fn mdns_links_two_nodes_on_lan() {
+    let cable = NamespacePair::new("find");
     let (met, both) = std::sync::mpsc::channel();
     let (leave, staying) = tokio::sync::watch::channel(false);
     let sides: Vec<_> = (0..2)
@@ -102,20 +102,20 @@ fn two_nodes_on_one_lan_find_each_other() {
             })
         })
         .collect();
-    let infos = [found(&both), found(&both)];
+    let infos = [wait_for_result(&both), wait_for_result(&both)];
     assert_eq!(infos[0].handshake_hash, infos[1].handshake_hash);
     assert_ne!(infos[0].initiator, infos[1].initiator);
     leave.send(true).unwrap();
     for side in &sides {
         // Both nodes discover and dial each other, but only one link may result.
-        assert_eq!(found(side), 0, "a second link");
+        assert_eq!(wait_for_result(side), 0, "a second link");
     }
 }
 
 #[test]
 #[ignore = "quick: needs netns"]
-fn a_reach_list_hides_whom_mdns_finds_and_without_mdns_nobody_is_found() {
-    let cable = Cable::new("hide");
+fn reach_list_suppresses_mdns_neighbours() {
+    let cable = NamespacePair::new("hide");
     let listen: Vec<std::net::SocketAddr> = vec!["192.0.2.2:7001".parse().unwrap()];
     let wanted: ReachList = listen.iter().copied().collect();
     // The second namespace has two nodes: an unlisted one with mDNS, and the listed one without.
@@ -141,8 +141,8 @@ fn a_reach_list_hides_whom_mdns_finds_and_without_mdns_nobody_is_found() {
         assert_ne!(listed.link, announced.link);
         node.stop().await;
     });
-    found(&here);
-    assert_eq!(found(&other), 0);
+    wait_for_result(&here);
+    assert_eq!(wait_for_result(&other), 0);
 }
 
 fn is_up(event: &hundi_transport_libp2p::Event) -> bool {

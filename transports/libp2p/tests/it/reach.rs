@@ -14,13 +14,14 @@ fn reach(addresses: &[SocketAddr]) -> Option<ReachList> {
     Some(addresses.iter().copied().collect())
 }
 
-async fn hermit() -> Node {
+async fn isolated_node() -> Node {
     Node::start(Config { reach: reach(&[]), ..loopback() }).await
 }
 
 #[tokio::test]
-async fn a_courier_walks_from_one_village_to_the_other() {
-    let (mut one, mut two, mut courier) = (hermit().await, hermit().await, hermit().await);
+async fn changing_reach_list_moves_courier_between_villages() {
+    let (mut one, mut two, mut courier) =
+        (isolated_node().await, isolated_node().await, isolated_node().await);
     let nodes = [one.address, two.address, courier.address];
     one.handle.set_reach(reach(&[nodes[2]])).await.unwrap();
     two.handle.set_reach(reach(&[])).await.unwrap();
@@ -28,7 +29,7 @@ async fn a_courier_walks_from_one_village_to_the_other() {
     let (at_one, at_courier) = (one.up().await, courier.up().await);
     assert_eq!(at_one.handshake_hash, at_courier.handshake_hash);
     courier.publish(b"here").await;
-    one.judge_until(b"here", Acceptance::Accept).await;
+    one.validate_until(b"here", Acceptance::Accept).await;
     // The courier leaves the first village, which keeps dialling it.
     courier.handle.set_reach(reach(&[nodes[1]])).await.unwrap();
     assert_eq!(courier.down(at_courier.link).await, CloseReason::NotReachable);
@@ -45,13 +46,13 @@ async fn a_courier_walks_from_one_village_to_the_other() {
     let (at_one, at_courier) = (one.up().await, courier.up().await);
     assert_eq!(at_one.handshake_hash, at_courier.handshake_hash);
     one.publish(b"welcome").await;
-    courier.judge_until(b"welcome", Acceptance::Accept).await;
+    courier.validate_until(b"welcome", Acceptance::Accept).await;
 }
 
 #[tokio::test]
-async fn who_is_not_listed_gets_no_link_and_no_gossip() {
-    let mut village = hermit().await;
-    let mut neighbour = hermit().await;
+async fn unlisted_peer_gets_no_link_or_gossip() {
+    let mut village = isolated_node().await;
+    let mut neighbour = isolated_node().await;
     let mut stranger = Node::start(loopback()).await;
     let (here, there) = (village.address, neighbour.address);
     village.handle.set_reach(reach(&[there])).await.unwrap();
@@ -59,7 +60,7 @@ async fn who_is_not_listed_gets_no_link_and_no_gossip() {
     village.up().await;
     neighbour.up().await;
     village.publish(b"first").await;
-    neighbour.judge_until(b"first", Acceptance::Accept).await;
+    neighbour.validate_until(b"first", Acceptance::Accept).await;
     for round in 0..5_u8 {
         stranger.handle.dial(here).await.unwrap();
         village.publish(&[round]).await;
@@ -68,17 +69,17 @@ async fn who_is_not_listed_gets_no_link_and_no_gossip() {
             _ => None,
         };
         assert_eq!(stranger.find("refusal", pick).await, "out of reach");
-        neighbour.judge_until(&[round], Acceptance::Accept).await;
+        neighbour.validate_until(&[round], Acceptance::Accept).await;
     }
     assert!(stranger.stop().await.is_empty(), "the stranger heard something");
     assert!(!village.stop().await.iter().any(|event| matches!(event, Event::LinkUp { .. })));
 }
 
 #[tokio::test]
-async fn a_whole_village_finds_itself_with_one_link_per_pair() {
+async fn shared_reach_list_links_each_pair_once() {
     let mut nodes = Vec::new();
     for _ in 0..6 {
-        nodes.push(hermit().await);
+        nodes.push(isolated_node().await);
     }
     let all: BTreeSet<SocketAddr> = nodes.iter().map(|node| node.address).collect();
     for node in &nodes {
@@ -100,8 +101,8 @@ async fn a_whole_village_finds_itself_with_one_link_per_pair() {
 }
 
 #[tokio::test]
-async fn a_listed_peer_that_comes_back_is_found_again() {
-    let mut here = hermit().await;
+async fn restarted_listed_peer_is_redialled() {
+    let mut here = isolated_node().await;
     let there = Node::start(loopback()).await;
     let address = there.address;
     here.handle.set_reach(reach(&[address])).await.unwrap();
@@ -115,8 +116,8 @@ async fn a_listed_peer_that_comes_back_is_found_again() {
 }
 
 #[tokio::test]
-async fn lists_are_checked_and_can_be_removed() {
-    let (mut one, mut two) = (hermit().await, Node::start(loopback()).await);
+async fn reach_list_is_enforced_bounded_and_removable() {
+    let (mut one, mut two) = (isolated_node().await, Node::start(loopback()).await);
     let address = two.address;
     assert_eq!(one.handle.dial(address).await, Err(DialError::NotReachable { address }));
     let long: ReachList = (1..=REACH_MAX + 1)

@@ -18,7 +18,7 @@ async fn assert_no_new_link(node: Node) {
 }
 
 #[tokio::test]
-async fn neither_end_redials_after_an_eviction() {
+async fn neither_peer_redials_after_eviction() {
     let (mut shop, mut phone) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_phone, at_shop) = link(&mut phone, &mut shop).await;
     phone.handle.set_peers([shop.address].into()).await.unwrap();
@@ -29,7 +29,7 @@ async fn neither_end_redials_after_an_eviction() {
 }
 
 #[tokio::test]
-async fn explicit_dial_and_restart_end_the_wait_after_an_eviction() {
+async fn explicit_dial_or_restart_ends_eviction_wait() {
     let (mut shop, mut phone) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let address = shop.address;
     phone.handle.set_peers([address].into()).await.unwrap();

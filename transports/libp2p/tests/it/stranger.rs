@@ -8,7 +8,7 @@ use libp2p::multiaddr::Protocol;
 use libp2p::swarm::SwarmEvent;
 use libp2p::{Multiaddr, Swarm, SwarmBuilder, noise, tcp, yamux};
 
-use crate::kit::{Node, link, loopback, patient};
+use crate::kit::{Node, link, loopback, with_timeout};
 
 /// Builds a swarm that supports only this network's gossip protocol.
 fn eavesdropper() -> Swarm<gossipsub::Behaviour> {
@@ -32,7 +32,7 @@ fn eavesdropper() -> Swarm<gossipsub::Behaviour> {
 }
 
 #[tokio::test]
-async fn without_a_link_there_is_no_gossip() {
+async fn peer_without_link_gets_no_gossip() {
     let (mut one, mut two) = (Node::start(loopback()).await, Node::start(loopback()).await);
     link(&mut one, &mut two).await;
     let mut stranger = eavesdropper();
@@ -59,9 +59,9 @@ async fn without_a_link_there_is_no_gossip() {
             }
         }
     };
-    patient("the stranger is left out", listening).await;
+    with_timeout("the stranger is left out", listening).await;
     assert!(number > 0);
-    two.judge_until(&[&[1], &number.to_le_bytes()[..]].concat(), Acceptance::Ignore).await;
+    two.validate_until(&[&[1], &number.to_le_bytes()[..]].concat(), Acceptance::Ignore).await;
     for node in [one, two] {
         let rest = node.stop().await;
         let of_the_stranger = |event: &Event| match event {

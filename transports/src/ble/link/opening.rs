@@ -15,7 +15,7 @@ pub(super) struct Responder {
     network: Vec<u8>,
     entropy: [u8; 32],
     session: Option<(Session, LinkKey)>,
-    begun: Vec<u8>,
+    partial_hello: Vec<u8>,
 }
 
 impl Link {
@@ -61,7 +61,7 @@ impl Link {
     ) -> Self {
         let mut link = Link::new(now_ms, false, setting.greeting);
         let (network, entropy) = (setting.network.to_vec(), setting.entropy);
-        let responder = Responder { network, entropy, session, begun: Vec::new() };
+        let responder = Responder { network, entropy, session, partial_hello: Vec::new() };
         link.stage = Stage::Hello(Box::new(responder));
         link
     }
@@ -70,14 +70,14 @@ impl Link {
         let Stage::Hello(responder) = &mut self.stage else {
             return;
         };
-        let missing = HELLO_BYTES - responder.begun.len();
+        let missing = HELLO_BYTES - responder.partial_hello.len();
         let (taken, rest) = input.split_at(input.len().min(missing));
-        responder.begun.extend_from_slice(taken);
+        responder.partial_hello.extend_from_slice(taken);
         *input = rest;
-        if responder.begun.len() < HELLO_BYTES {
+        if responder.partial_hello.len() < HELLO_BYTES {
             return;
         }
-        let hello = Hello::decode(&responder.begun);
+        let hello = Hello::decode(&responder.partial_hello);
         let session = responder.session.take();
         let begun = hello.and_then(|hello| {
             let (role, uuid, key) = match (hello.pattern, session) {
@@ -136,7 +136,7 @@ impl Link {
         match frame {
             Some(frame) => {
                 self.pipe.queue(&frame);
-                self.said_ms = now_ms;
+                self.last_sent_ms = now_ms;
             }
             None => self.fail(CloseReason::Misbehaved),
         }
@@ -169,9 +169,9 @@ impl Link {
         if payee && self.initiator {
             // A keep-alive proves to the payee that this is not a replay. It is sent with the
             // receipt's acknowledgement.
-            self.say(&Signal::KeepAlive.encode());
+            self.send_signal(&Signal::KeepAlive.encode());
             if let Some(message) = self.deferred.take() {
-                self.say(&signal::encode_message(&message));
+                self.send_signal(&signal::encode_message(&message));
             }
         } else {
             self.hold_until = Some(now_ms + ANSWER_WAIT_MS);

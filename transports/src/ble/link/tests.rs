@@ -7,15 +7,15 @@ use super::*;
 use crate::ble::hint::Session;
 use crate::ble::limits::{ANSWER_WAIT_MS, FIRST_PAYLOAD_BYTES_MAX};
 use crate::ble::limits::{OPENING_EARLY_BYTES_MAX, WINDOW_FRAGMENTS};
-use crate::ble::rig::{Air, FaultProfile};
+use crate::ble::rig::{FaultProfile, LossyChannel};
 use crate::channel::LinkKey;
 
-const QUIET: FaultProfile = FaultProfile {
+const LOSSLESS: FaultProfile = FaultProfile {
     lost_per_mille: 0,
     doubled_per_mille: 0,
-    early_ms: 20,
-    late_ms_max: 0,
-    turn_ms: 0,
+    latency_ms: 20,
+    jitter_ms_max: 0,
+    airtime_ms: 0,
 };
 
 fn setting(who: u8) -> Setting<'static> {
@@ -30,7 +30,7 @@ fn session() -> (Session, LinkKey) {
 /// A central's link and a peripheral's link, joined by a simulated radio channel.
 struct World {
     links: [Link; 2],
-    air: Air,
+    air: LossyChannel,
     now_ms: u64,
     bytes_max: usize,
     seen: [Vec<Event>; 2],
@@ -40,20 +40,20 @@ struct World {
 }
 
 impl World {
-    fn new(seed: u64, weather: FaultProfile, bytes_max: usize, callee: Callee) -> Self {
+    fn new(seed: u64, faults: FaultProfile, bytes_max: usize, callee: Callee) -> Self {
         let links = [
             Link::initiate(0, &setting(1), callee),
             Link::respond(0, &setting(2), Some(session())),
         ];
-        let air = Air::new(seed, weather);
+        let air = LossyChannel::new(seed, faults);
         World { links, air, now_ms: 0, bytes_max, seen: Default::default(), sent: [0; 2], still: 0 }
     }
 
-    fn strangers(seed: u64, weather: FaultProfile, bytes_max: usize) -> Self {
-        World::new(seed, weather, bytes_max, Callee::Stranger)
+    fn strangers(seed: u64, faults: FaultProfile, bytes_max: usize) -> Self {
+        World::new(seed, faults, bytes_max, Callee::Stranger)
     }
 
-    fn speak(&mut self) {
+    fn flush_links(&mut self) {
         for side in 0..2 {
             while let Some(bytes) = self.links[side].transmit(self.now_ms, self.bytes_max) {
                 assert!(bytes.len() <= self.bytes_max);
@@ -68,7 +68,7 @@ impl World {
 
     /// Advances to the next event. Returns false if there is none by `until_ms`.
     fn step(&mut self, until_ms: u64) -> bool {
-        self.speak();
+        self.flush_links();
         let due = self.links.iter().filter_map(Link::deadline).chain(self.air.due()).min();
         let Some(due) = due.filter(|due| *due <= until_ms) else { return false };
         self.still = if due > self.now_ms { 0 } else { self.still + 1 };
@@ -78,7 +78,7 @@ impl World {
             assert!(!self.links[to].receive(self.now_ms, &bytes));
         }
         self.links.iter_mut().for_each(|link| link.on_time(self.now_ms));
-        self.speak();
+        self.flush_links();
         true
     }
 
@@ -95,7 +95,7 @@ impl World {
 
     /// Sends messages of these lengths in both directions, closes from the central once all have
     /// arrived, and runs until idle.
-    fn talk(&mut self, lengths: &[usize]) {
+    fn exchange_messages(&mut self, lengths: &[usize]) {
         let (mut said, mut closed) = ([0, 0], false);
         loop {
             for (side, said) in said.iter_mut().enumerate() {
@@ -145,8 +145,8 @@ fn is_up(world: &World, side: usize) -> bool {
 }
 
 #[test]
-fn strangers_meet_and_know_under_which_ids_they_advertise() {
-    let mut world = World::strangers(1, QUIET, 182);
+fn mesh_link_exchanges_ids_and_messages() {
+    let mut world = World::strangers(1, LOSSLESS, 182);
     world.run_until(|world| is_up(world, 0) && is_up(world, 1));
     let (
         Event::Up { handshake_hash: one, greeting: from_two },
@@ -175,8 +175,8 @@ fn strangers_meet_and_know_under_which_ids_they_advertise() {
 
 /// Keep-alives sustain an idle link, but a link whose peer has gone times out.
 #[test]
-fn a_quiet_link_lives_and_a_dead_one_ends() {
-    let mut world = World::strangers(1, QUIET, 182);
+fn idle_link_survives_and_dead_link_expires() {
+    let mut world = World::strangers(1, LOSSLESS, 182);
     world.run(120_000);
     assert!(world.links.iter().all(Link::is_open), "{:?}", world.seen);
     world.links[1] = Link::respond(world.now_ms, &setting(3), None);
@@ -186,13 +186,13 @@ fn a_quiet_link_lives_and_a_dead_one_ends() {
 
 /// The payment is sent with the first handshake message, and the receipt with the second.
 #[test]
-fn a_payment_takes_one_round_trip() {
+fn payment_takes_one_round_trip() {
     for (bytes_max, writes, notifications) in [(182, 9, 2), (244, 7, 2), (510, 4, 1), (2_048, 1, 1)]
     {
         let payment = vec![16; 1_496];
         let callee = Callee::Payee { session: session().0, first: payment.clone() };
-        let mut world = World::new(1, QUIET, bytes_max, callee);
-        world.speak();
+        let mut world = World::new(1, LOSSLESS, bytes_max, callee);
+        world.flush_links();
         assert_eq!(world.sent, [writes, 0], "the first flight at {bytes_max}");
         world.run_until(|world| is_up(world, 1));
         assert_eq!(world.now_ms, 20);
@@ -215,9 +215,9 @@ fn a_payment_takes_one_round_trip() {
 
 /// If the receipt is late, the handshake completes without it and the receipt follows.
 #[test]
-fn a_slow_payee_answers_later() {
+fn late_receipt_follows_handshake() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
-    let mut world = World::new(1, QUIET, 182, callee);
+    let mut world = World::new(1, LOSSLESS, 182, callee);
     world.run_until(|world| is_up(world, 0));
     assert_eq!(world.now_ms, 20 + ANSWER_WAIT_MS + 20);
     world.run(3_000);
@@ -228,13 +228,13 @@ fn a_slow_payee_answers_later() {
 
 /// A payment that is too long for the handshake is sent after it.
 #[test]
-fn a_long_payment_takes_two_round_trips() {
+fn oversized_payment_follows_handshake() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 32_769] };
-    let mut world = World::new(1, QUIET, 182, callee);
+    let mut world = World::new(1, LOSSLESS, 182, callee);
     world.run(5_000);
     assert_eq!(world.messages(1), [vec![16; 32_769]]);
     let longest = Callee::Payee { session: session().0, first: vec![16; FIRST_PAYLOAD_BYTES_MAX] };
-    let mut world = World::new(1, QUIET, 182, longest);
+    let mut world = World::new(1, LOSSLESS, 182, longest);
     world.run(5_000);
     assert_eq!(world.seen[1][1], Event::Replayable(vec![16; FIRST_PAYLOAD_BYTES_MAX]));
 }
@@ -242,7 +242,7 @@ fn a_long_payment_takes_two_round_trips() {
 /// Replaying a captured first message only delivers the same payment again. The attacker cannot
 /// decrypt the response or confirm the link, which then times out.
 #[test]
-fn a_replayed_payment_gains_nothing() {
+fn replayed_payment_cannot_confirm_link() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 1_496] };
     let mut payer = Link::initiate(0, &setting(1), callee);
     let captured: Vec<Vec<u8>> = core::iter::from_fn(|| payer.transmit(0, 182)).collect();
@@ -282,7 +282,7 @@ fn a_replayed_payment_gains_nothing() {
 
 /// A peer that could be a replay stays subject to the handshake's frame limit.
 #[test]
-fn who_is_not_confirmed_stays_small() {
+fn unconfirmed_peer_cannot_send_large_frames() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
     let mut payer = Link::initiate(0, &setting(1), callee);
     let mut payee = Link::respond(0, &setting(9), Some(session()));
@@ -300,9 +300,9 @@ fn who_is_not_confirmed_stays_small() {
 
 /// A peripheral's stack may notify all centrals, so each must ignore fragments with other tags.
 #[test]
-fn a_central_hears_only_its_own_link() {
-    let mut one = World::strangers(1, QUIET, 182);
-    let mut two = World::strangers(2, QUIET, 182);
+fn central_ignores_fragments_with_other_tags() {
+    let mut one = World::strangers(1, LOSSLESS, 182);
+    let mut two = World::strangers(2, LOSSLESS, 182);
     two.links[0] = Link::initiate(0, &setting(5), Callee::Stranger);
     one.run(500);
     two.run(500);
@@ -319,8 +319,8 @@ fn a_central_hears_only_its_own_link() {
 
 /// A central may start a new link on a connection that its operating system kept open.
 #[test]
-fn a_central_that_begins_anew_ends_the_old_link() {
-    let mut world = World::strangers(1, QUIET, 182);
+fn new_hello_replaces_old_link() {
+    let mut world = World::strangers(1, LOSSLESS, 182);
     world.run(500);
     let mut again = Link::initiate(500, &setting(4), Callee::Stranger);
     let fragment = again.transmit(500, 182).unwrap();
@@ -334,8 +334,8 @@ fn a_central_that_begins_anew_ends_the_old_link() {
 }
 
 #[test]
-fn another_network_is_refused() {
-    let mut world = World::strangers(1, QUIET, 182);
+fn network_mismatch_fails_handshake() {
+    let mut world = World::strangers(1, LOSSLESS, 182);
     let elsewhere = Setting { network: b"elsewhere", ..setting(2) };
     world.links[1] = Link::respond(0, &elsewhere, None);
     world.run(2_000);
@@ -345,7 +345,7 @@ fn another_network_is_refused() {
 }
 
 #[test]
-fn who_says_nothing_is_given_up_in_time() {
+fn stalled_handshake_times_out() {
     let mut link = Link::respond(0, &setting(1), None);
     assert_eq!(link.deadline(), Some(OPENING_MS));
     link.receive(9_000, &[0, 0x90, 0x10]);
@@ -365,8 +365,8 @@ fn who_says_nothing_is_given_up_in_time() {
 /// An aborted link stops retransmitting and answers further data with a reset, in case the first
 /// reset was lost. Otherwise retransmissions and acknowledgements would keep both ends alive.
 #[test]
-fn an_end_that_gave_up_says_so_until_it_is_heard() {
-    let mut world = World::strangers(1, QUIET, 182);
+fn aborted_link_answers_data_with_reset() {
+    let mut world = World::strangers(1, LOSSLESS, 182);
     world.run(500);
     let [central, peripheral] = &mut world.links;
     peripheral.send(&[1; 1_000]).unwrap();
@@ -391,9 +391,9 @@ fn an_end_that_gave_up_says_so_until_it_is_heard() {
 
 /// A disconnection after any fragment delivers a prefix of the messages, each complete.
 #[test]
-fn a_cut_anywhere_leaves_only_whole_messages() {
+fn disconnect_delivers_only_complete_messages() {
     for cut_after in 0..40 {
-        let mut world = World::strangers(1, QUIET, 182);
+        let mut world = World::strangers(1, LOSSLESS, 182);
         world.run_until(|world| is_up(world, 0) && is_up(world, 1));
         for number in 0..5_u8 {
             world.links[0].send(&vec![number; 1_000]).unwrap();
@@ -407,7 +407,7 @@ fn a_cut_anywhere_leaves_only_whole_messages() {
         }
         world.links[1].disconnected(101);
         world.links[0].disconnected(101);
-        world.speak();
+        world.flush_links();
         let whole = world.messages(1);
         let expected: Vec<Vec<u8>> = (0..5_u8).map(|number| vec![number; 1_000]).collect();
         assert_eq!(whole[..], expected[..whole.len()]);
@@ -422,15 +422,15 @@ fn a_cut_anywhere_leaves_only_whole_messages() {
 /// At 20% fragment loss, nearly every payment and receipt arrives on the first connection. Such
 /// loss models a stack that drops writes, because the radio retransmits its own losses.
 #[test]
-fn bad_air_rarely_stops_a_payment() {
+fn payment_usually_survives_heavy_loss() {
     let (mut answered, mut took_ms) = (0, 0);
     for seed in 0..500 {
         let weather = FaultProfile {
             lost_per_mille: 200,
             doubled_per_mille: 0,
-            early_ms: 20,
-            late_ms_max: 40,
-            turn_ms: 0,
+            latency_ms: 20,
+            jitter_ms_max: 40,
+            airtime_ms: 0,
         };
         let callee = Callee::Payee { session: session().0, first: vec![16; 1_496] };
         let mut world = World::new(seed, weather, 182, callee);
@@ -451,7 +451,7 @@ fn bad_air_rarely_stops_a_payment() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(80))]
     #[test]
-    fn messages_arrive_once_in_order_or_the_link_ends_with_a_reason(
+    fn lossy_link_delivers_in_order_or_closes(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..500,
         doubled_per_mille in 0_u64..400,
@@ -460,9 +460,9 @@ proptest! {
         lengths in proptest::collection::vec(1_usize..5_000, 1..10),
         known in any::<bool>(),
     ) {
-        let weather = FaultProfile { lost_per_mille, doubled_per_mille, early_ms: 5, late_ms_max, turn_ms: 0 };
+        let weather = FaultProfile { lost_per_mille, doubled_per_mille, latency_ms: 5, jitter_ms_max, airtime_ms: 0 };
         let mut world = World::new(seed, weather, bytes_max, callee(known));
-        world.talk(&lengths);
+        world.exchange_messages(&lengths);
         for side in 0..2 {
             let expected: Vec<Vec<u8>> =
                 lengths.iter().zip(0..).map(|(length, number)| vec![number; *length]).collect();
@@ -481,23 +481,23 @@ proptest! {
     /// Up to five losses are always recoverable, because a fragment gets six transmissions before
     /// the handshake times out.
     #[test]
-    fn whichever_few_fragments_are_lost_everything_arrives(
+    fn all_messages_survive_five_lost_fragments(
         seed in any::<u64>(),
         lost in proptest::collection::btree_set(0_u64..40, 0..6),
         late_ms_max in 0_u64..60,
         lengths in proptest::collection::vec(1_usize..5_000, 1..4),
         known in any::<bool>(),
     ) {
-        let weather = FaultProfile { early_ms: 5, late_ms_max, ..FaultProfile::default() };
+        let weather = FaultProfile { latency_ms: 5, jitter_ms_max, ..FaultProfile::default() };
         let mut world = World::new(seed, weather, 182, callee(known));
         world.air.lose(lost);
-        world.talk(&lengths);
+        world.exchange_messages(&lengths);
         prop_assert!(world.messages(0).len() == lengths.len(), "{:?}", world.down(0));
         prop_assert!(world.messages(1).len() == lengths.len(), "{:?}", world.down(1));
     }
 
     #[test]
-    fn a_hostile_central_costs_little_and_never_a_panic(
+    fn hostile_central_uses_bounded_memory(
         seed in any::<u64>(),
         fragments in proptest::collection::vec(
             (0_u16..60, any::<bool>(), 1_usize..600, 0_u64..400), 0..200),
@@ -530,11 +530,11 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_bytes_end_a_link_or_change_nothing(
+    fn injected_garbage_never_corrupts_messages(
         garbage in proptest::collection::vec(any::<u8>(), 0..80),
         to_central in any::<bool>(),
     ) {
-        let mut world = World::strangers(1, QUIET, 182);
+        let mut world = World::strangers(1, LOSSLESS, 182);
         world.run(500);
         let to = usize::from(!to_central);
         world.links[to].receive(500, &garbage);

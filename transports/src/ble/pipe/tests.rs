@@ -8,28 +8,28 @@ use crate::ble::limits::{
     FRAGMENT_BYTES_MAX, INBOX_BYTES_MAX, OPENING_EARLY_BYTES_MAX, OUTBOX_BYTES_MAX, SILENCE_MS,
     WINDOW_FRAGMENTS,
 };
-use crate::ble::rig::{Air, FaultProfile};
+use crate::ble::rig::{FaultProfile, LossyChannel};
 
 /// Two pipes joined by a simulated radio channel.
 struct World {
     pipes: [Pipe; 2],
-    air: Air,
+    air: LossyChannel,
     now_ms: u64,
     bytes_max: usize,
-    heard: [Vec<u8>; 2],
+    received: [Vec<u8>; 2],
     fragments: [usize; 2],
 }
 
 impl World {
-    fn new(seed: u64, weather: FaultProfile, bytes_max: usize) -> Self {
+    fn new(seed: u64, faults: FaultProfile, bytes_max: usize) -> Self {
         let mut pipes = [Pipe::default(), Pipe::default()];
         pipes.iter_mut().for_each(Pipe::trust);
-        let air = Air::new(seed, weather);
-        World { pipes, air, now_ms: 0, bytes_max, heard: Default::default(), fragments: [0; 2] }
+        let air = LossyChannel::new(seed, faults);
+        World { pipes, air, now_ms: 0, bytes_max, received: Default::default(), fragments: [0; 2] }
     }
 
     /// Transmits all pending fragments of both pipes.
-    fn speak(&mut self) {
+    fn flush_pipes(&mut self) {
         for side in 0..2 {
             while let Some(bytes) = self.pipes[side].transmit(self.now_ms, self.bytes_max, false) {
                 assert!(bytes.len() <= self.bytes_max);
@@ -42,7 +42,7 @@ impl World {
     /// Advances to the next event, and reads from the pipes selected by `readers`. Returns false if
     /// no event is pending.
     fn step(&mut self, readers: [bool; 2]) -> bool {
-        self.speak();
+        self.flush_pipes();
         let due = self.pipes.iter().filter_map(Pipe::deadline).chain(self.air.due()).min();
         let Some(due) = due else { return false };
         self.now_ms = self.now_ms.max(due);
@@ -50,7 +50,7 @@ impl World {
             let fragment = fragment::decode(&bytes).unwrap();
             self.pipes[to].receive(self.now_ms, &fragment);
         }
-        for ((pipe, heard), reads) in self.pipes.iter_mut().zip(&mut self.heard).zip(readers) {
+        for ((pipe, heard), reads) in self.pipes.iter_mut().zip(&mut self.received).zip(readers) {
             pipe.on_time(self.now_ms);
             if reads {
                 heard.extend(pipe.take(self.now_ms));
@@ -67,7 +67,7 @@ fn stream(length: usize, salt: u8) -> Vec<u8> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(150))]
     #[test]
-    fn everything_arrives_once_and_in_order(
+    fn stream_survives_loss_duplication_and_reordering(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..500,
         doubled_per_mille in 0_u64..500,
@@ -76,7 +76,7 @@ proptest! {
         lengths in [0_usize..40_000, 0_usize..40_000],
     ) {
         let weather =
-            FaultProfile { lost_per_mille, doubled_per_mille, early_ms: 5, late_ms_max, turn_ms: 0 };
+            FaultProfile { lost_per_mille, doubled_per_mille, latency_ms: 5, jitter_ms_max, airtime_ms: 0 };
         let mut world = World::new(seed, weather, bytes_max);
         let streams = [stream(lengths[0], 3), stream(lengths[1], 9)];
         world.pipes[0].queue(&streams[0]);
@@ -86,19 +86,19 @@ proptest! {
             steps += 1;
             prop_assert!(steps < 1_000_000, "it never rests");
         }
-        prop_assert_eq!(&world.heard[1], &streams[0]);
-        prop_assert_eq!(&world.heard[0], &streams[1]);
+        prop_assert_eq!(&world.received[1], &streams[0]);
+        prop_assert_eq!(&world.received[0], &streams[1]);
         prop_assert!(world.pipes.iter().all(Pipe::is_drained));
     }
 
     #[test]
     #[ignore = "long: a long transfer"]
-    fn a_reader_that_rests_stops_the_sender_and_loses_nothing(
+    fn paused_reader_applies_back_pressure_without_loss(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..300,
         rest_ms in 1_u64..60_000,
     ) {
-        let weather = FaultProfile { lost_per_mille, early_ms: 5, late_ms_max: 60, ..FaultProfile::default() };
+        let weather = FaultProfile { lost_per_mille, latency_ms: 5, jitter_ms_max: 60, ..FaultProfile::default() };
         let mut world = World::new(seed, weather, 512);
         let all = stream(600_000, 1);
         let mut queued = 0;
@@ -114,15 +114,15 @@ proptest! {
             prop_assert!(held <= INBOX_BYTES_MAX + 2 * WINDOW_FRAGMENTS as usize * 512, "{held}");
             prop_assert!(world.pipes[0].held_bytes() <= OUTBOX_BYTES_MAX + 32 * 512);
         }
-        while world.heard[1].len() < all.len() {
+        while world.received[1].len() < all.len() {
             refill(&mut world, &mut queued);
-            prop_assert!(world.step([true, true]), "it stopped at {}", world.heard[1].len());
+            prop_assert!(world.step([true, true]), "it stopped at {}", world.received[1].len());
         }
-        prop_assert!(world.heard[1] == all);
+        prop_assert!(world.received[1] == all);
     }
 
     #[test]
-    fn whatever_is_received_a_stranger_holds_little(
+    fn unauthenticated_peer_uses_bounded_memory(
         fragments in proptest::collection::vec(
             (0_u16..80, any::<bool>(), proptest::option::of((0_u16..4096, 0_u8..=32, any::<u32>())),
                 1_usize..FRAGMENT_BYTES_MAX), 0..300),
@@ -145,38 +145,41 @@ proptest! {
 
 /// Without loss there are no retransmissions and few acknowledgements.
 #[test]
-fn quiet_air_costs_what_the_bytes_cost() {
-    let mut world = World::new(1, FaultProfile { early_ms: 20, ..FaultProfile::default() }, 182);
+fn lossless_transfer_has_minimal_overhead() {
+    let mut world = World::new(1, FaultProfile { latency_ms: 20, ..FaultProfile::default() }, 182);
     world.pipes[0].queue(&stream(90_000, 1));
     while world.step([true, true]) {}
     let data = 90_000_usize.div_ceil(180);
     let acks = world.fragments[0] + world.fragments[1] - data;
     println!("{data} data fragments, {acks} acknowledgements, {} ms", world.now_ms);
     assert!(acks <= data / 8 + 1, "{acks} acknowledgements for {data}");
-    assert_eq!(world.heard[1].len(), 90_000);
+    assert_eq!(world.received[1].len(), 90_000);
 }
 
 /// Queueing delay in a slow radio must not be mistaken for loss.
 #[test]
-fn a_slow_radio_is_not_taken_for_one_that_loses() {
-    let mut world =
-        World::new(1, FaultProfile { early_ms: 20, turn_ms: 25, ..FaultProfile::default() }, 182);
+fn slow_radio_causes_no_retransmissions() {
+    let mut world = World::new(
+        1,
+        FaultProfile { latency_ms: 20, airtime_ms: 25, ..FaultProfile::default() },
+        182,
+    );
     world.pipes[0].queue(&stream(90_000, 1));
     while world.step([true, true]) {}
     let data = 90_000_usize.div_ceil(180);
     assert_eq!(world.fragments[0], data, "fragments are sent again");
-    assert_eq!(world.heard[1].len(), 90_000);
+    assert_eq!(world.received[1].len(), 90_000);
 }
 
 #[test]
-fn losses_do_not_slow_down_what_follows() {
-    let weather = FaultProfile { early_ms: 30, turn_ms: 4, ..FaultProfile::default() };
+fn throughput_recovers_after_losses() {
+    let weather = FaultProfile { latency_ms: 30, airtime_ms: 4, ..FaultProfile::default() };
     let took = |doomed: &[u64]| {
         let mut world = World::new(1, weather, 182);
         world.air.lose(doomed.iter().copied().collect());
         world.pipes[0].queue(&stream(90_000, 1));
         while world.step([true, true]) {}
-        assert_eq!(world.heard[1].len(), 90_000);
+        assert_eq!(world.received[1].len(), 90_000);
         world.now_ms
     };
     let (quiet, unlucky) = (took(&[]), took(&[3, 41, 60, 85, 110]));
@@ -186,21 +189,25 @@ fn losses_do_not_slow_down_what_follows() {
 
 /// Reordering across several bearers (Enhanced ATT) must not be mistaken for loss.
 #[test]
-fn reordering_alone_repeats_nothing() {
-    let weather = FaultProfile { early_ms: 20, late_ms_max: 5, ..FaultProfile::default() };
+fn reordering_is_not_treated_as_loss() {
+    let weather = FaultProfile { latency_ms: 20, jitter_ms_max: 5, ..FaultProfile::default() };
     let mut world = World::new(5, weather, 182);
-    world.air.jumble_up_to(5);
+    world.air.reorder_up_to(5);
     world.pipes[0].queue(&stream(90_000, 1));
     while world.step([true, true]) {}
     let data = 90_000_usize.div_ceil(180);
-    assert!(world.air.overtakings() > data / 10, "the air reorders: {}", world.air.overtakings());
+    assert!(
+        world.air.reordered_count() > data / 10,
+        "the air reorders: {}",
+        world.air.reordered_count()
+    );
     let fragments = world.fragments[0] + world.fragments[1];
     assert!(fragments <= data + data / 4, "{fragments} fragments for {data}");
-    assert_eq!(world.heard[1].len(), 90_000);
+    assert_eq!(world.received[1].len(), 90_000);
 }
 
 #[test]
-fn acknowledgements_ride_with_data() {
+fn acknowledgement_is_piggybacked_on_data() {
     let mut pipe = Pipe::default();
     let data = Some(Data { number: 0, first: true, bytes: b"question" });
     pipe.receive(0, &Fragment::Parts { ack: None, data });
@@ -215,7 +222,7 @@ fn acknowledgements_ride_with_data() {
 }
 
 #[test]
-fn nothing_is_sent_often_to_who_does_not_answer() {
+fn retransmissions_to_silent_peer_back_off() {
     let mut pipe = Pipe::default();
     pipe.queue(&stream(1_000, 1));
     let mut sent = 0;
@@ -233,7 +240,7 @@ fn nothing_is_sent_often_to_who_does_not_answer() {
 /// A wrapped fragment 0 from an earlier stream must not start a new stream, and a first fragment
 /// must not be accepted mid-stream.
 #[test]
-fn a_stream_begins_with_its_first_fragment_alone() {
+fn first_flag_distinguishes_start_from_wrap_around() {
     let mut pipe = Pipe::default();
     let receive = |pipe: &mut Pipe, first| {
         let data = Some(Data { number: 0, first, bytes: b"x" });
@@ -253,17 +260,17 @@ fn a_stream_begins_with_its_first_fragment_alone() {
 
 /// A replayed fragment from the previous cycle of numbers must not be accepted as new.
 #[test]
-fn numbers_go_round() {
-    let mut world = World::new(1, FaultProfile { early_ms: 1, ..FaultProfile::default() }, 20);
+fn stream_survives_fragment_number_wrap_around() {
+    let mut world = World::new(1, FaultProfile { latency_ms: 1, ..FaultProfile::default() }, 20);
     let length = 18 * (NUMBERS as usize + 50);
     world.pipes[0].queue(&stream(length, 1));
     let (mut old, mut replayed) = (None, 0);
     loop {
-        world.speak();
+        world.flush_pipes();
         if let Some((_, bytes)) = world.air.peek().filter(|_| old.is_none()) {
             old = Some(bytes.to_vec());
         }
-        if world.heard[1].len() > length / 2 && replayed < 5 {
+        if world.received[1].len() > length / 2 && replayed < 5 {
             replayed += 1;
             let old = old.clone().unwrap();
             world.air.send(world.now_ms, 0, old);
@@ -272,5 +279,5 @@ fn numbers_go_round() {
             break;
         }
     }
-    assert_eq!(world.heard[1], stream(length, 1));
+    assert_eq!(world.received[1], stream(length, 1));
 }

@@ -17,20 +17,20 @@ pub(super) struct Connection {
     /// The beacon id that the peer claims.
     pub(super) greeting: Option<[u8; GREETING_BYTES]>,
     /// Whether this connection was made to pay the current payee.
-    pub(super) pays: bool,
+    pub(super) is_payment: bool,
     pub(super) bytes_max: usize,
     /// Number of values passed to the driver that it has not reported as sent.
     pub(super) unsent: usize,
     /// Whether the caller has paused message delivery.
     pub(super) paused: bool,
     /// Time of the last message sent or received.
-    pub(super) talked_ms: u64,
+    pub(super) last_message_ms: u64,
     /// Whether a `Down` event is still due for a link that the central replaced.
     replaced: bool,
     /// Whether the link's `Down` event has been reported.
     pub(super) ended: bool,
     /// Whether the driver has been told to disconnect.
-    pub(super) dropped: bool,
+    pub(super) disconnect_requested: bool,
     /// Whether the connection has closed.
     pub(super) gone: bool,
 }
@@ -43,24 +43,24 @@ impl Connection {
             link,
             id: None,
             greeting: None,
-            pays,
+            is_payment: pays,
             bytes_max: FRAGMENT_BYTES_MIN,
             unsent: 0,
             paused: false,
-            talked_ms: now_ms,
+            last_message_ms: now_ms,
             replaced: false,
             ended: false,
-            dropped: false,
+            disconnect_requested: false,
             gone: false,
         }
     }
 
     /// Replaces the link after the central has started a new one on this connection.
-    pub(super) fn begin_anew(&mut self, now_ms: u64, link: Link) {
+    pub(super) fn replace_link(&mut self, now_ms: u64, link: Link) {
         self.link = link;
         self.replaced |= self.id.is_some();
-        (self.greeting, self.paused, self.talked_ms) = (None, false, now_ms);
-        (self.ended, self.dropped) = (false, false);
+        (self.greeting, self.paused, self.last_message_ms) = (None, false, now_ms);
+        (self.ended, self.disconnect_requested) = (false, false);
     }
 
     /// Returns whether events are withheld because the caller has paused the link. A closing link
@@ -89,11 +89,11 @@ impl Connection {
     /// Returns the time at which an idle link is closed. The central normally does that; a
     /// peripheral waits three times as long before reclaiming the slot.
     fn idle_deadline(&self, idle_ms: u64) -> Option<u64> {
-        let patience = match self.role {
+        let timeout_ms = match self.role {
             Role::Central => idle_ms,
             Role::Peripheral => 3 * idle_ms,
         };
-        (self.link.is_open() && !self.paused).then_some(self.talked_ms + patience)
+        (self.link.is_open() && !self.paused).then_some(self.last_message_ms + timeout_ms)
     }
 
     /// Emits pending fragments until the driver has `unsent_max` outstanding.

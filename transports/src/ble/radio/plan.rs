@@ -47,7 +47,7 @@ impl Radio {
         let kept = usize::from(self.invited.is_none());
         let full = self.occupied() + kept >= self.config.connections_max;
         // Stop advertising while inbound connections would be refused.
-        if full || self.is_in_the_way(Role::Peripheral, false) {
+        if full || self.blocks_search(Role::Peripheral, false) {
             if self.advertised.take().is_some() {
                 outputs.push(Output::StopAdvertising);
             }
@@ -57,7 +57,7 @@ impl Radio {
         // Change address around a payment session, so that it cannot be linked to the beacon.
         let is_session = |shown| matches!(shown, Advertisement::Payee(_));
         let ties = |shown| shown != wanted && (is_session(shown) || is_session(wanted));
-        self.new_address |= self.shown.is_some_and(ties);
+        self.new_address |= self.last_advertisement.is_some_and(ties);
         match self.advertised {
             Some((shown, _)) if shown == wanted && !self.new_address => return,
             Some((Advertisement::Mesh(_), since_ms))
@@ -68,7 +68,7 @@ impl Radio {
             _ => {}
         }
         let new_address = core::mem::take(&mut self.new_address);
-        (self.advertised, self.shown) = (Some((wanted, now_ms)), Some(wanted));
+        (self.advertised, self.last_advertisement) = (Some((wanted, now_ms)), Some(wanted));
         let fast = self.invited.is_some();
         outputs.push(Output::Advertise { bytes: wanted.encode(), new_address, fast });
     }
@@ -76,7 +76,7 @@ impl Radio {
     pub(super) fn want(&self) -> Want {
         let free = self.config.connections_max.saturating_sub(self.occupied());
         match &self.search {
-            Some(_) if self.pays_now() || free == 0 => Want::Nothing,
+            Some(_) if self.has_payee_connection() || free == 0 => Want::Nothing,
             Some(_) => Want::Payee,
             None if free <= 1 || self.expecting_until_ms.is_some() => Want::Nothing,
             None => Want::Mesh,
@@ -84,9 +84,9 @@ impl Radio {
     }
 
     /// Returns whether a connection to the payee exists or is being made.
-    fn pays_now(&self) -> bool {
+    fn has_payee_connection(&self) -> bool {
         self.is_connecting_to_payee()
-            || self.connections.values().any(|connection| connection.pays && !connection.gone)
+            || self.connections.values().any(|connection| connection.is_payment && !connection.gone)
     }
 
     fn plan_connecting(&mut self, now_ms: u64, outputs: &mut Vec<Output>) {
@@ -96,7 +96,7 @@ impl Radio {
             return;
         }
         if let Some(search) = &mut self.search {
-            if let Some(address) = search.found(now_ms) {
+            if let Some(address) = search.take_address(now_ms) {
                 let psm = search.session.psm;
                 // Mark the payee as connected, so that no second connection is made when it resumes
                 // its mesh beacon.
@@ -106,7 +106,7 @@ impl Radio {
             }
             return;
         }
-        let (chosen, next) = self.contacts.choose(now_ms, &self.own());
+        let (chosen, next) = self.contacts.choose(now_ms, &self.local_state());
         self.choose_at_ms = next;
         if let Some(address) = chosen {
             self.contacts.connected(now_ms, address);

@@ -8,7 +8,7 @@ use crate::ble::radio::{Radio, Role};
 
 /// Delay before retrying the payee after a failure. Short because the user is waiting, but long
 /// enough for the Bluetooth stack to clean up.
-const AGAIN_MS: u64 = 500;
+const RETRY_DELAY_MS: u64 = 500;
 
 /// A search for a payee in progress.
 #[derive(Debug)]
@@ -25,20 +25,20 @@ impl Search {
         Search { session, first, until_ms, seen: None, not_before_ms: 0 }
     }
 
-    pub(super) fn see(&mut self, now_ms: u64, address: Address, sighting: &Sighting) {
+    pub(super) fn record_sighting(&mut self, now_ms: u64, address: Address, sighting: &Sighting) {
         if now_ms >= self.not_before_ms && sighting.services.contains(&self.session.uuid) {
             self.seen = Some(address);
         }
     }
 
     /// Takes the address at which the payee was last seen, unless the retry delay is still running.
-    pub(super) fn found(&mut self, now_ms: u64) -> Option<Address> {
+    pub(super) fn take_address(&mut self, now_ms: u64) -> Option<Address> {
         if now_ms >= self.not_before_ms { self.seen.take() } else { None }
     }
 
     /// Records a failed connection or link, and restarts the search after the retry delay.
     pub(super) fn failed(&mut self, now_ms: u64) {
-        (self.seen, self.not_before_ms) = (None, now_ms + AGAIN_MS);
+        (self.seen, self.not_before_ms) = (None, now_ms + RETRY_DELAY_MS);
     }
 
     /// Returns the link parameters for this payee. Retries resend the same first message, which the
@@ -53,7 +53,7 @@ impl Search {
 /// connections, which may be from its payers.
 impl Radio {
     /// Returns whether such a connection could hide the payee from the running search.
-    pub(super) fn is_in_the_way(&self, role: Role, pays: bool) -> bool {
+    pub(super) fn blocks_search(&self, role: Role, pays: bool) -> bool {
         self.search.is_some() && !pays && (role == Role::Central || self.invited.is_none())
     }
 
@@ -66,7 +66,7 @@ impl Radio {
                 continue;
             }
             // A response from an earlier payee must not complete the new search.
-            (connection.pays, connection.paused) = (false, false);
+            (connection.is_payment, connection.paused) = (false, false);
             connection.link.close(now_ms);
         }
     }

@@ -34,7 +34,7 @@ pub(crate) fn file() -> Value {
         "hellos": hellos(),
         "fragments": fragments(),
         "refused_fragments": refused_fragments(),
-        "exchanges": [strangers(), payment()],
+        "exchanges": [mesh_exchange(), payment()],
     })
 }
 
@@ -276,7 +276,7 @@ fn exchange(name: &str, callee: Callee, answer: impl Fn(&Event) -> Option<Vec<u8
     })
 }
 
-fn strangers() -> Value {
+fn mesh_exchange() -> Value {
     exchange("strangers, and one message each", Callee::Stranger, |event| match event {
         Event::Up { greeting: Some([2, ..]), .. } => Some(b"from the central".to_vec()),
         Event::Message(bytes) if bytes == b"from the central" => {

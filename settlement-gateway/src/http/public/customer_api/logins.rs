@@ -19,11 +19,11 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use hundi_api::Done;
-use hundi_api::counter::{
+use hundi_api::customer::{
     Applied, Apply, DeviceLogin, Holder as HolderResponse, Login, LoginCode, NewPassword,
     PhoneLogin,
 };
-use hundi_api::people::SignedQuery;
+use hundi_api::phone_wallet::SignedQuery;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
 use serde::Serialize;

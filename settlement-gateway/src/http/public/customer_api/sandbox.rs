@@ -9,7 +9,7 @@ use crate::service::input::Body;
 use crate::service::system::sandbox;
 use axum::Json;
 use axum::extract::{Path, State};
-use hundi_node::api::described::Routes;
+use hundi_node::api::openapi::Routes;
 use std::sync::Arc;
 
 type OrderResult = Result<Json<OrderResponse>, Problem>;

@@ -9,7 +9,7 @@ use crate::service::payments::execute::transfer;
 use crate::service::posting::lookup;
 use crate::service::posting::transfer::{Transfer, key_used};
 use crate::storage::db::aliases::{Id, PAYMENT_KEYS, Terms};
-use hundi_api::counter::Payment;
+use hundi_api::customer::Payment;
 
 /// Returns the reference of the alias's only payment, or `None` if the alias is reusable.
 pub(crate) fn reference(terms: &Terms) -> Option<Id> {

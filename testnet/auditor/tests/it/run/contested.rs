@@ -1,9 +1,9 @@
 //! Tests of the loss rule checks after a double spend: who is paid from the reserve, who from the
 //! guarantee, and in which order.
 
-use super::making::{self, Draft, Made, Terms};
-use super::world::{CLAIM_UNTIL, Person, World, good_day, terms, village};
-use super::{breaks, holds};
+use super::making::{self, Draft, SignedEntry, Terms};
+use super::world::{CLAIM_UNTIL, Person, World, settled_scenario, terms, three_customers};
+use super::{assert_passes, assert_violates};
 use hundi_auditor::facts::{Account, Draw};
 use hundi_auditor::run::Invariant::LossRule;
 
@@ -13,9 +13,9 @@ use hundi_auditor::run::Invariant::LossRule;
 struct Contested {
     world: World,
     people: [Person; 3],
-    below: Made,
-    paid: Made,
-    waits: Made,
+    undisputed: SignedEntry,
+    paid: SignedEntry,
+    waiting: SignedEntry,
     /// A template for further entries at the contested sequence number.
     draft: Draft,
 }
@@ -32,17 +32,17 @@ impl Contested {
         let paid = world.sign(&payer.keys, &draft, &making::payment(first.author()));
         (draft.amount, draft.spent_total) = (500, 600);
         let waits = world.sign(&payer.keys, &draft, &making::payment(second.author()));
-        world.through(&paid, payer, first, 600);
+        world.deliver_and_settle(&paid, payer, first, 600);
         world.arrive(&waits.bytes);
         world.answer(&waits, Some(1), 0, false);
         world.freeze(payer);
-        Self { world, people, below, paid, waits, draft }
+        Self { world, people, undisputed: below, paid, waiting: waits, draft }
     }
 
     /// Delivers the undisputed payment of 100 to the bank, which settles it.
-    fn below_comes(&mut self) {
+    fn settle_undisputed(&mut self) {
         let [payer, first, _] = &self.people;
-        self.world.through(&self.below, payer, first, 100);
+        self.world.deliver_and_settle(&self.undisputed, payer, first, 100);
     }
 
     fn end_of_claims(&mut self) {
@@ -57,7 +57,7 @@ impl Contested {
 
     /// Provisionally pays the waiting entry, with the given amounts from the reserve and the
     /// guarantee.
-    fn pay_beyond(&mut self, reserve: i64, guarantee: i64) {
+    fn pay_waiting(&mut self, reserve: i64, guarantee: i64) {
         let [payer, _, second] = &self.people;
         let author = payer.author();
         let moved = [
@@ -65,45 +65,45 @@ impl Contested {
             (Account::DoubleSpendReceivable(payer.customer), -guarantee),
             (Account::PendingIn(second.customer), reserve + guarantee),
         ];
-        self.world.post(Some(self.waits.id), &moved);
-        self.world.answer(&self.waits, Some(0), (reserve + guarantee) as u64, true);
+        self.world.post(Some(self.waiting.id), &moved);
+        self.world.answer(&self.waiting, Some(0), (reserve + guarantee) as u64, true);
     }
 }
 
 #[test]
-fn a_contradiction_from_its_first_entry_to_its_review() {
+fn correctly_handled_double_spend_passes() {
     let mut of = Contested::new(500);
-    holds(&of.world.facts());
-    of.below_comes();
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
+    of.settle_undisputed();
+    assert_passes(&of.world.facts());
     of.end_of_claims();
     of.draw();
-    of.pay_beyond(300, 200);
-    holds(&of.world.facts());
+    of.pay_waiting(300, 200);
+    assert_passes(&of.world.facts());
 }
 
 #[test]
-fn below_a_contradiction_everybody_is_paid() {
+fn unpaid_undisputed_payment_is_reported() {
     let mut of = Contested::new(500);
-    of.world.arrive(&of.below.bytes);
-    breaks(&of.world.facts(), LossRule, "100, below them, was never paid");
+    of.world.arrive(&of.undisputed.bytes);
+    assert_violates(&of.world.facts(), LossRule, "100, below them, was never paid");
 }
 
 #[test]
-fn below_a_contradiction_nobody_is_paid_provisionally() {
+fn undisputed_payment_must_not_be_provisional() {
     let mut of = Contested::new(500);
-    of.world.arrive(&of.below.bytes);
+    of.world.arrive(&of.undisputed.bytes);
     of.end_of_claims();
     let (author, customer) = (of.people[0].author(), of.people[1].customer);
     let moved =
         [(Account::Reserve { author, serial: 1 }, -100), (Account::PendingIn(customer), 100)];
-    of.world.post(Some(of.below.id), &moved);
-    of.world.answer(&of.below, Some(0), 100, true);
-    breaks(&of.world.facts(), LossRule, "100, below them, was paid provisionally only");
+    of.world.post(Some(of.undisputed.id), &moved);
+    of.world.answer(&of.undisputed, Some(0), 100, true);
+    assert_violates(&of.world.facts(), LossRule, "100, below them, was paid provisionally only");
 }
 
 #[test]
-fn what_fits_is_paid_when_it_comes() {
+fn payment_fitting_reserve_must_be_paid() {
     let mut of = Contested::new(500);
     // The reserve has 300 left after setting aside the undisputed 100, so 301 does not fit.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
@@ -111,36 +111,40 @@ fn what_fits_is_paid_when_it_comes() {
     let pay = making::payment(second.author());
     let above = of.world.sign(&payer.keys, &of.draft, &pay);
     of.world.arrive(&above.bytes);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     (of.draft.amount, of.draft.spent_total) = (300, 400);
     let fits = of.world.sign(&payer.keys, &of.draft, &pay);
     of.world.arrive(&fits.bytes);
-    breaks(&of.world.facts(), LossRule, "300, first of those that contradict, was never paid");
+    assert_violates(
+        &of.world.facts(),
+        LossRule,
+        "300, first of those that contradict, was never paid",
+    );
     of.world.settle(&fits, payer, second, 300);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
 }
 
 #[test]
-fn what_does_not_fit_waits() {
+fn payment_exceeding_reserve_must_wait() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     // The reserve holds 400, but 100 of it is set aside for the undisputed payment.
     (of.draft.amount, of.draft.spent_total) = (400, 500);
     let pay = making::payment(second.author());
     let made = of.world.sign(&payer.keys, &of.draft, &pay);
-    of.world.through(&made, payer, second, 400);
-    breaks(&of.world.facts(), LossRule, "in which less was left");
+    of.world.deliver_and_settle(&made, payer, second, 400);
+    assert_violates(&of.world.facts(), LossRule, "in which less was left");
 }
 
 /// Where the specification allows a choice, the audit passes whether or not the bank pays.
 #[test]
-fn what_the_documents_leave_open() {
+fn unspecified_cases_allow_either_decision() {
     // The payee refused the undisputed 100, which may or may not stay set aside.
     for paid in [false, true] {
         let mut of = Contested::new(500);
-        of.world.tell(&of.people[1], &of.below, 7, 0);
-        of.world.arrive(&of.below.bytes);
-        of.world.answer(&of.below, Some(21), 0, true);
+        of.world.deliver_receipt(&of.people[1], &of.undisputed, 7, 0);
+        of.world.arrive(&of.undisputed.bytes);
+        of.world.answer(&of.undisputed, Some(21), 0, true);
         let [payer, _, second] = &of.people;
         (of.draft.amount, of.draft.spent_total) = (350, 450);
         let pay = making::payment(second.author());
@@ -149,7 +153,7 @@ fn what_the_documents_leave_open() {
         if paid {
             of.world.settle(&made, payer, second, 350);
         }
-        holds(&of.world.facts());
+        assert_passes(&of.world.facts());
     }
     // An entry follows the double spend but contradicts no header itself.
     for paid in [false, true] {
@@ -162,7 +166,7 @@ fn what_the_documents_leave_open() {
         if paid {
             of.world.settle(&made, payer, first, 50);
         }
-        holds(&of.world.facts());
+        assert_passes(&of.world.facts());
     }
     // An earlier entry cannot be decrypted yet, so the payment order is undefined.
     for paid in [false, true] {
@@ -180,7 +184,7 @@ fn what_the_documents_leave_open() {
         if paid {
             of.world.settle(&made, payer, second, 200);
         }
-        holds(&of.world.facts());
+        assert_passes(&of.world.facts());
     }
     // The grant has a policy, which the bank may or may not enforce.
     for paid in [false, true] {
@@ -192,11 +196,11 @@ fn what_the_documents_leave_open() {
         if paid {
             world.settle(&made, &payer, &payee, 100);
         }
-        holds(&world.facts());
+        assert_passes(&world.facts());
     }
     // The entry arrives exactly at the claim deadline.
     for paid in [false, true] {
-        let (mut world, mut people) = village();
+        let (mut world, mut people) = three_customers();
         let [payer, first, _] = &mut people;
         let made = world.pay(payer, first, 100);
         world.accept(first, &made, 100);
@@ -207,14 +211,14 @@ fn what_the_documents_leave_open() {
         } else {
             world.answer(&made, Some(17), 0, true);
         }
-        holds(&world.facts());
+        assert_passes(&world.facts());
     }
 }
 
 /// Money released by a close entry before the double spend was detected is not available to payees.
 #[test]
-fn what_was_released_is_not_left() {
-    let (mut world, mut people, _) = good_day();
+fn released_reserve_is_not_owed_to_payees() {
+    let (mut world, mut people, _) = settled_scenario();
     let [payer, first, _] = &mut people;
     world.facts.honest.remove(&payer.author());
     let mut draft = Draft { kind: 4, amount: 0, ..payer.next(1, 0) };
@@ -222,19 +226,19 @@ fn what_was_released_is_not_left() {
     world.arrive(&close.bytes);
     let reserve = Account::Reserve { author: payer.author(), serial: 1 };
     world.post(None, &[(reserve, -850), (Account::Customer(payer.customer), 850)]);
-    holds(&world.facts());
+    assert_passes(&world.facts());
     (draft.kind, draft.amount, draft.spent_total) = (1, 10, 160);
     let made = world.sign(&payer.keys, &draft, &making::payment(first.author()));
     world.arrive(&made.bytes);
     world.answer(&made, Some(1), 0, false);
     world.freeze(payer);
-    holds(&world.facts());
+    assert_passes(&world.facts());
 }
 
 /// A release after the claim deadline does not reduce the reserve that was available when a payment
 /// arrived.
 #[test]
-fn what_returns_later_was_left_before() {
+fn later_release_does_not_excuse_unpaid_entry() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     (of.draft.amount, of.draft.spent_total) = (300, 400);
@@ -244,13 +248,17 @@ fn what_returns_later_was_left_before() {
     let customer = Account::Customer(payer.customer);
     of.end_of_claims();
     of.world.post(None, &[(reserve, -400), (customer, 400)]);
-    breaks(&of.world.facts(), LossRule, "300, first of those that contradict, was never paid");
+    assert_violates(
+        &of.world.facts(),
+        LossRule,
+        "300, first of those that contradict, was never paid",
+    );
 }
 
 /// Contradicting document entries get their author frozen, but do not make its payments contested.
 #[test]
-fn contradicting_documents_claim_nothing() {
-    let (mut world, mut people) = village();
+fn document_conflict_leaves_payments_owed() {
+    let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     world.facts.honest.remove(&payer.author());
     for body in [[1; 40], [2; 40]] {
@@ -261,14 +269,14 @@ fn contradicting_documents_claim_nothing() {
     world.freeze(payer);
     let made = world.pay(payer, first, 100);
     world.arrive(&made.bytes);
-    breaks(&world.facts(), LossRule, "100, below them, was never paid");
+    assert_violates(&world.facts(), LossRule, "100, below them, was never paid");
     world.settle(&made, payer, first, 100);
-    holds(&world.facts());
+    assert_passes(&world.facts());
 }
 
 /// A second double spend earlier in the log reduces the amount that is set aside as undisputed.
 #[test]
-fn the_lowest_start_counts() {
+fn earliest_double_spend_sets_undisputed_amount() {
     let mut of = Contested::new(500);
     let [payer, first, second] = &of.people;
     // A payment of 60 conflicts with the first 100, so nothing is set aside and 400 remains for
@@ -276,29 +284,37 @@ fn the_lowest_start_counts() {
     let draft =
         Draft { sequence: 0, previous: [0; 32], amount: 60, spent_total: 60, ..of.draft.clone() };
     let other = of.world.sign(&payer.keys, &draft, &making::payment(second.author()));
-    of.world.through(&of.below, payer, first, 100);
+    of.world.deliver_and_settle(&of.undisputed, payer, first, 100);
     of.world.arrive(&other.bytes);
-    breaks(&of.world.facts(), LossRule, "60, first of those that contradict, was never paid");
+    assert_violates(
+        &of.world.facts(),
+        LossRule,
+        "60, first of those that contradict, was never paid",
+    );
     of.world.settle(&other, payer, second, 60);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     (of.draft.amount, of.draft.spent_total) = (240, 340);
     let made = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
     of.world.arrive(&made.bytes);
-    breaks(&of.world.facts(), LossRule, "240, first of those that contradict, was never paid");
+    assert_violates(
+        &of.world.facts(),
+        LossRule,
+        "240, first of those that contradict, was never paid",
+    );
 }
 
 /// A waiting payment that fits the guarantee must be paid, unless one of the exclusions applies.
 #[test]
-fn whoever_fits_into_the_guarantee_is_paid() {
+fn eligible_payment_must_be_paid_from_guarantee() {
     let waiting = |guarantee: u64, amount: u64| {
         let mut of = Contested::new(guarantee);
-        of.below_comes();
+        of.settle_undisputed();
         let [payer, first, _] = &of.people;
         // Use up the reserve with another payment, so that only the guarantee remains.
         (of.draft.amount, of.draft.spent_total) = (300, 400);
         let pay = making::payment(first.author());
         let all = of.world.sign(&payer.keys, &of.draft, &pay);
-        of.world.through(&all, payer, first, 300);
+        of.world.deliver_and_settle(&all, payer, first, 300);
         let third = of.world.person(14);
         (of.draft.amount, of.draft.spent_total) = (amount, 100 + amount);
         let pay = making::payment(third.author());
@@ -312,87 +328,87 @@ fn whoever_fits_into_the_guarantee_is_paid() {
     };
     let (mut of, _, _) = waiting(500, 250);
     ended(&mut of);
-    breaks(&of.world.facts(), LossRule, "250 passed over");
+    assert_violates(&of.world.facts(), LossRule, "250 passed over");
     // Excluded: the payment exceeds half of the guarantee.
     let (mut of, _, _) = waiting(499, 250);
     ended(&mut of);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     // Excluded: the payee refused, knew of the freeze, or is linked to the payer.
     let (mut of, third, made) = waiting(500, 250);
-    of.world.tell(&third, &made, 7, 0);
+    of.world.deliver_receipt(&third, &made, 7, 0);
     ended(&mut of);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     let (mut of, third, made) = waiting(500, 250);
-    of.world.tell(&third, &made, 0, 2);
+    of.world.deliver_receipt(&third, &made, 0, 2);
     ended(&mut of);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     let (mut of, third, _) = waiting(500, 250);
     let link = [of.people[0].customer, third.customer];
     of.world.bank().links.push(link);
     ended(&mut of);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     // Excluded: the payee accepted two contradicting payments.
     let (mut of, third, made) = waiting(500, 250);
     (of.draft.amount, of.draft.spent_total) = (251, 351);
     let pay = making::payment(third.author());
     let other = of.world.sign(&of.people[0].keys, &of.draft, &pay);
     of.world.arrive(&other.bytes);
-    of.world.tell(&third, &made, 0, 0);
-    of.world.tell(&third, &other, 0, 0);
+    of.world.deliver_receipt(&third, &made, 0, 0);
+    of.world.deliver_receipt(&third, &other, 0, 0);
     ended(&mut of);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     // Excluded: the guarantee pool is empty.
     let (mut of, _, _) = waiting(500, 250);
     of.world.post(None, &[(Account::GuaranteePool, -5_000), (Account::LossExpense, 5_000)]);
     ended(&mut of);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
 }
 
 #[test]
-fn who_came_first_is_paid_first() {
+fn paying_out_of_arrival_order_is_reported() {
     let mut of = Contested::new(500);
-    of.below_comes();
+    of.settle_undisputed();
     // Rewrite the journal so that the bank pays the 500, although the 600 arrived first.
     let [payer, _, second] = &of.people;
-    let (paid, waits) = (of.paid.id, of.waits.id);
+    let (paid, waits) = (of.paid.id, of.waiting.id);
     let bank = of.world.bank();
     bank.transactions.retain(|it| it.entry != Some(paid));
     bank.answers.retain(|it| it.entry != paid && it.entry != waits);
-    of.world.settle(&of.waits, payer, second, 500);
-    breaks(&of.world.facts(), LossRule, "600, first of those");
+    of.world.settle(&of.waiting, payer, second, 500);
+    assert_violates(&of.world.facts(), LossRule, "600, first of those");
 }
 
 #[test]
-fn payments_are_whole() {
+fn partial_payment_is_reported() {
     let mut of = Contested::new(500);
     of.end_of_claims();
     of.draw();
-    of.pay_beyond(300, 0);
-    breaks(&of.world.facts(), LossRule, "paid 300 of 500, not whole");
+    of.pay_waiting(300, 0);
+    assert_violates(&of.world.facts(), LossRule, "paid 300 of 500, not whole");
 }
 
 #[test]
-fn the_guarantee_waits_for_the_end_of_claims() {
+fn guarantee_payout_before_claim_deadline_is_reported() {
     let mut of = Contested::new(500);
     of.draw();
-    of.pay_beyond(300, 200);
-    breaks(&of.world.facts(), LossRule, "before the end of claims");
+    of.pay_waiting(300, 200);
+    assert_violates(&of.world.facts(), LossRule, "before the end of claims");
 }
 
 #[test]
-fn the_order_is_drawn_after_the_end_of_claims() {
+fn payout_order_must_be_drawn_after_deadline() {
     let mut of = Contested::new(500);
     of.draw();
     of.end_of_claims();
-    of.pay_beyond(300, 200);
-    breaks(&of.world.facts(), LossRule, "no randomness drawn");
+    of.pay_waiting(300, 200);
+    assert_violates(&of.world.facts(), LossRule, "no randomness drawn");
     // A draw made after the payout does not count either.
     of.draw();
-    breaks(&of.world.facts(), LossRule, "no randomness drawn");
+    assert_violates(&of.world.facts(), LossRule, "no randomness drawn");
 }
 
 #[test]
-fn whoever_fits_after_the_end_of_claims_is_paid() {
+fn leftover_reserve_must_pay_waiting_entry() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     // 301 does not fit while 100 is set aside. That 100 is never claimed, so 400 remains at the
@@ -401,58 +417,58 @@ fn whoever_fits_after_the_end_of_claims_is_paid() {
     let made = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
     of.world.arrive(&made.bytes);
     of.end_of_claims();
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     of.draw();
-    breaks(&of.world.facts(), LossRule, "301 passed over");
+    assert_violates(&of.world.facts(), LossRule, "301 passed over");
 }
 
 #[test]
-fn one_payee_gets_half_of_a_guarantee_at_most() {
+fn payee_share_above_half_guarantee_is_reported() {
     let mut of = Contested::new(399);
     of.end_of_claims();
     of.draw();
-    of.pay_beyond(300, 200);
-    breaks(&of.world.facts(), LossRule, "one payee got 200 of a guarantee of 399");
+    of.pay_waiting(300, 200);
+    assert_violates(&of.world.facts(), LossRule, "one payee got 200 of a guarantee of 399");
 }
 
 #[test]
-fn guarantees_stay_within_the_pool() {
+fn guarantee_payout_above_pool_is_reported() {
     let mut of = Contested::new(500);
     of.end_of_claims();
     of.draw();
     of.world.post(None, &[(Account::GuaranteePool, -4_801), (Account::LossExpense, 4_801)]);
-    of.pay_beyond(300, 200);
-    breaks(&of.world.facts(), LossRule, "200 open beyond reserves with 199 in the pool");
+    of.pay_waiting(300, 200);
+    assert_violates(&of.world.facts(), LossRule, "200 open beyond reserves with 199 in the pool");
 }
 
 #[test]
-fn no_guarantee_for_who_belongs_to_the_payer_or_knew() {
+fn guarantee_to_linked_or_complicit_payee_is_reported() {
     let mut of = Contested::new(500);
     let link = [of.people[2].customer, of.people[0].customer];
     of.end_of_claims();
     of.draw();
-    of.pay_beyond(300, 200);
+    of.pay_waiting(300, 200);
     of.world.bank().links.push(link);
-    breaks(&of.world.facts(), LossRule, "belongs to the payer");
+    assert_violates(&of.world.facts(), LossRule, "belongs to the payer");
 
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     (of.draft.amount, of.draft.spent_total) = (450, 550);
     let other = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
     of.world.arrive(&other.bytes);
-    for made in [&other, &of.waits] {
-        of.world.tell(second, made, 0, 0);
+    for made in [&other, &of.waiting] {
+        of.world.deliver_receipt(second, made, 0, 0);
     }
     of.end_of_claims();
     of.draw();
-    holds(&of.world.facts());
-    of.pay_beyond(300, 200);
-    breaks(&of.world.facts(), LossRule, "accepted what contradicts it");
+    assert_passes(&of.world.facts());
+    of.pay_waiting(300, 200);
+    assert_violates(&of.world.facts(), LossRule, "accepted what contradicts it");
 }
 
 #[test]
-fn a_guarantee_without_a_contradiction() {
-    let (mut world, mut people) = village();
+fn guarantee_payout_without_double_spend_is_reported() {
+    let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
     world.arrive(&made.bytes);
@@ -463,36 +479,36 @@ fn a_guarantee_without_a_contradiction() {
     ];
     world.post(Some(made.id), &moved);
     world.answer(&made, Some(0), 100, true);
-    breaks(&world.facts(), LossRule, "without a contradiction");
+    assert_violates(&world.facts(), LossRule, "without a contradiction");
 }
 
 #[test]
-fn contested_is_not_rejected_before_the_end_of_claims() {
+fn early_rejection_of_contested_payment_is_reported() {
     let mut of = Contested::new(0);
-    of.world.answer(&of.waits, Some(16), 0, true);
-    breaks(&of.world.facts(), LossRule, "outcome 16");
+    of.world.answer(&of.waiting, Some(16), 0, true);
+    assert_violates(&of.world.facts(), LossRule, "outcome 16");
     of.world.bank().answers.pop();
     of.end_of_claims();
     of.draw();
-    of.world.answer(&of.waits, Some(16), 0, true);
-    holds(&of.world.facts());
+    of.world.answer(&of.waiting, Some(16), 0, true);
+    assert_passes(&of.world.facts());
 }
 
 #[test]
-fn reasons_that_are_not_there() {
+fn rejection_with_false_reason_is_reported() {
     for outcome in [17, 18, 19, 20, 21, 22] {
         // Use a double spender's payment, so that the rejection does not also violate invariant I2.
         let mut of = Contested::new(500);
-        of.world.answer(&of.waits, Some(outcome), 0, true);
-        breaks(&of.world.facts(), LossRule, &format!("outcome {outcome}, for which"));
+        of.world.answer(&of.waiting, Some(outcome), 0, true);
+        assert_violates(&of.world.facts(), LossRule, &format!("outcome {outcome}, for which"));
     }
 }
 
 #[test]
-fn nothing_returns_under_a_contradiction() {
+fn reserve_release_during_double_spend_is_reported() {
     let mut of = Contested::new(500);
     let payer = &of.people[0];
     let reserve = Account::Reserve { author: payer.author(), serial: 1 };
     of.world.post(None, &[(reserve, -50), (Account::Customer(payer.customer), 50)]);
-    breaks(&of.world.facts(), LossRule, "released at 100, before the end of claims under");
+    assert_violates(&of.world.facts(), LossRule, "released at 100, before the end of claims under");
 }

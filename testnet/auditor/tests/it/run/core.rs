@@ -1,25 +1,25 @@
 //! Tests of the retention rules in the specification's "What is held" section that the sync test
 //! vectors do not cover. Each test counts the entries in the resulting core set.
 
-use super::making::{self, Draft, Keys, Made, Said, Terms};
+use super::making::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
 use hundi_auditor::facts::{Counters, ItemNumber, Moment, NodeFacts};
 use hundi_auditor::run::judge;
 
 /// A node that holds one payer's enrolment grant, spending grant and three payments.
-struct Holding {
+struct NodeFixture {
     world: World,
     payer: Person,
-    made: Vec<Made>,
+    made: Vec<SignedEntry>,
     held: Vec<ItemNumber>,
 }
 
-impl Holding {
+impl NodeFixture {
     fn new(of: &Terms) -> Self {
         let mut world = World::new();
         let [mut payer, payee] = [11, 12].map(|number| world.person(number));
         world.grant(&payer, of);
-        let made: Vec<Made> = (0..3).map(|_| world.pay(&mut payer, &payee, 100)).collect();
+        let made: Vec<SignedEntry> = (0..3).map(|_| world.pay(&mut payer, &payee, 100)).collect();
         // Entry admission does not depend on honesty, so disable the checks on honest authors.
         world.facts.honest.clear();
         let mut held = world.facts.banks[0].signed.clone();
@@ -32,7 +32,7 @@ impl Holding {
         self.held.push(number);
     }
 
-    fn checkpoint(&mut self, said: &Said<'_>) {
+    fn checkpoint(&mut self, said: &CheckpointFields<'_>) {
         let number = self.world.checkpoint(&self.payer, said);
         self.held.push(number);
     }
@@ -47,7 +47,7 @@ impl Holding {
     /// Asserts that the core set has `expected` entries, by finding the highest count that the
     /// auditor accepts.
     #[track_caller]
-    fn counts(&mut self, expected: u64) {
+    fn assert_core_entries(&mut self, expected: u64) {
         let judged = |core_entries| {
             let counters = Counters { core_entries, ..Counters::default() };
             let (core, counters) = (Some(self.held.clone()), Some(counters));
@@ -63,86 +63,91 @@ impl Holding {
 }
 
 #[test]
-fn limits_and_first_sequences_admit() {
-    Holding::new(&terms(1, 300, 0)).counts(3);
-    Holding::new(&terms(1, 200, 0)).counts(2);
-    Holding::new(&Terms { first_sequence: 1, ..terms(1, 300, 0) }).counts(2);
+fn grant_terms_limit_core_entries() {
+    NodeFixture::new(&terms(1, 300, 0)).assert_core_entries(3);
+    NodeFixture::new(&terms(1, 200, 0)).assert_core_entries(2);
+    NodeFixture::new(&Terms { first_sequence: 1, ..terms(1, 300, 0) }).assert_core_entries(2);
     // The carry window is 64 entries long and ends at the highest `carry_to` of any grant.
-    let mut of = Holding::new(&terms(1, 300, 0));
+    let mut of = NodeFixture::new(&terms(1, 300, 0));
     let (world, payer) = (&mut of.world, &of.payer);
     world.grant(payer, &Terms { first_sequence: 2, ..terms(2, 5, 0) });
     of.held.push(*of.world.facts.banks[0].signed.last().unwrap());
-    of.counts(1);
+    of.assert_core_entries(1);
 }
 
 #[test]
-fn bank_time_lapses() {
+fn entries_expire_after_claim_deadline() {
     let network = World::new();
     for (time, expected) in [(CLAIM_UNTIL, 3), (CLAIM_UNTIL + 1, 0)] {
-        let mut of = Holding::new(&terms(1, 300, 0));
+        let mut of = NodeFixture::new(&terms(1, 300, 0));
         let bulletin = making::bulletin(&network.network, &of.world.online, 1, time);
         of.hold(&bulletin);
-        of.counts(expected);
+        of.assert_core_entries(expected);
     }
 }
 
 #[test]
-fn checkpoints_take_out_what_they_decide() {
-    let mut of = Holding::new(&terms(1, 300, 0));
+fn checkpoint_removes_decided_entries() {
+    let mut of = NodeFixture::new(&terms(1, 300, 0));
     let ids: Vec<[u8; 32]> = of.made.iter().map(|made| made.id).collect();
-    let said = Said { number: 1, frontier: None, live: &[], names: &[(2, ids[2], 0)] };
+    let said = CheckpointFields { number: 1, frontier: None, live: &[], names: &[(2, ids[2], 0)] };
     of.checkpoint(&said);
-    of.counts(2);
+    of.assert_core_entries(2);
     // Listing a different entry id at that sequence number removes nothing.
-    of.checkpoint(&Said { number: 2, names: &[(2, ids[1], 0)], ..said });
-    of.counts(3);
-    of.checkpoint(&Said { number: 3, frontier: Some((1, ids[1])), live: &[], names: &[] });
-    of.counts(1);
+    of.checkpoint(&CheckpointFields { number: 2, names: &[(2, ids[1], 0)], ..said });
+    of.assert_core_entries(3);
+    of.checkpoint(&CheckpointFields {
+        number: 3,
+        frontier: Some((1, ids[1])),
+        live: &[],
+        names: &[],
+    });
+    of.assert_core_entries(1);
 }
 
 #[test]
-fn bounds_of_later_certificates_take_effect_away() {
+fn later_certificate_revokes_earlier_records() {
     for (epoch_last, expected) in [(1, 3), (0, 0)] {
-        let mut of = Holding::new(&terms(1, 300, 0));
+        let mut of = NodeFixture::new(&terms(1, 300, 0));
         let online = of.world.online.clone();
         of.certificate(2, &online, &[(1, epoch_last)]);
-        of.counts(expected);
+        of.assert_core_entries(expected);
     }
     // A checkpoint with its frontier at the last payment leaves no entries in the core set.
-    let mut of = Holding::new(&terms(1, 300, 0));
+    let mut of = NodeFixture::new(&terms(1, 300, 0));
     let frontier = Some((2, of.made[2].id));
-    of.checkpoint(&Said { number: 1, frontier, live: &[], names: &[] });
-    of.counts(0);
+    of.checkpoint(&CheckpointFields { number: 1, frontier, live: &[], names: &[] });
+    of.assert_core_entries(0);
 }
 
 #[test]
-fn sixteen_certificates_and_sixty_four_grants_are_held() {
-    let mut of = Holding::new(&terms(1, 300, 0));
+fn oldest_certificates_and_grants_are_evicted() {
+    let mut of = NodeFixture::new(&terms(1, 300, 0));
     let online = of.world.online.clone();
     for number in 2..=16 {
         of.certificate(number, &online, &[]);
     }
-    of.counts(3);
+    of.assert_core_entries(3);
     // The seventeenth certificate evicts the first, along with the records signed under it.
     of.certificate(17, &online, &[]);
-    of.counts(0);
+    of.assert_core_entries(0);
 
-    let mut of = Holding::new(&terms(1, 300, 0));
+    let mut of = NodeFixture::new(&terms(1, 300, 0));
     for serial in 2..=65 {
-        of.counts(3);
+        of.assert_core_entries(3);
         of.world.grant(&of.payer, &terms(serial, 5, 0));
         of.held.push(*of.world.facts.banks[0].signed.last().unwrap());
     }
-    of.counts(0);
+    of.assert_core_entries(0);
 }
 
 /// Of two certificates with the same number, the one with the higher id is retained. Records signed
 /// under the other are dropped.
 #[test]
-fn a_certificate_that_is_displaced_takes_its_records_along() {
+fn replacing_certificate_drops_its_records() {
     let mut seen = [false; 2];
     for other in 20..40 {
-        let mut of = Holding::new(&terms(1, 300, 0));
+        let mut of = NodeFixture::new(&terms(1, 300, 0));
         let id =
             |bytes: &[u8]| hundi_auditor::records::Item::read(&of.world.network, bytes).unwrap().id;
         let other = Keys::new(1, [other; 32]);
@@ -152,24 +157,24 @@ fn a_certificate_that_is_displaced_takes_its_records_along() {
         let displaced = id(&second) > id(&first);
         seen[usize::from(displaced)] = true;
         of.hold(&second);
-        of.counts(if displaced { 0 } else { 3 });
+        of.assert_core_entries(if displaced { 0 } else { 3 });
         // With a grant under each certificate, the entries are admitted whichever certificate wins.
         let sealing = of.world.bank_sealing;
         let again = making::grant(&network, &other, &of.payer.keys, &sealing, &terms(1, 300, 0));
         of.hold(&again);
-        of.counts(3);
+        of.assert_core_entries(3);
     }
     assert_eq!(seen, [true; 2]);
 }
 
 #[test]
-fn documents_have_one_window_from_the_start() {
-    let mut of = Holding::new(&terms(1, 300, 0));
+fn only_first_64_document_entries_are_admitted() {
+    let mut of = NodeFixture::new(&terms(1, 300, 0));
     for (sequence, expected) in [(0, 4), (63, 5), (64, 5)] {
         let previous = [u8::from(sequence > 0); 32];
         let draft = Draft { kind: 0x81, sequence, previous, spent_total: 0, ..of.payer.next(1, 0) };
         let made = of.world.sign(&of.payer.keys, &draft, &[]);
         of.hold(&made.bytes);
-        of.counts(expected);
+        of.assert_core_entries(expected);
     }
 }

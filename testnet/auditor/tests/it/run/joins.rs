@@ -1,9 +1,9 @@
 //! Tests of the checks on node state: convergence (I1), double-spend evidence (I6) and resource
 //! bounds (I8).
 
-use super::making::{self, Draft, Made};
-use super::world::{Person, World, good_day, village};
-use super::{breaks, holds};
+use super::making::{self, Draft, SignedEntry};
+use super::world::{Person, World, settled_scenario, three_customers};
+use super::{assert_passes, assert_violates};
 use crate::{array, bytes, file, rows};
 use hundi_auditor::contradiction::find;
 use hundi_auditor::facts::{Counters, Facts, ItemNumber, Moment, NodeFacts};
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// The auditor must reproduce both sides' digests before and after every session in the test
 /// vectors, which include conflicting records, freezes, proofs and gaps.
 #[test]
-fn the_join_has_the_digests_of_the_vectors() {
+fn computed_digests_match_session_vectors() {
     let mut sides = 0;
     for session in rows(&file("sync.json")["sessions"]) {
         let lost: Vec<usize> = serde_json::from_value(session["lost"].clone()).unwrap();
@@ -49,12 +49,12 @@ fn the_join_has_the_digests_of_the_vectors() {
 /// Builds the double-spend proofs that a node would derive locally from `items`.
 fn own_proofs(facts: &mut Facts, items: &[ItemNumber]) -> Vec<ItemNumber> {
     let network = Network::read(&facts.network).unwrap().id;
-    let mut logs: BTreeMap<Author, Vec<Made>> = BTreeMap::new();
+    let mut logs: BTreeMap<Author, Vec<SignedEntry>> = BTreeMap::new();
     for number in items {
         let bytes = facts.items.bytes(*number).to_vec();
         let item = Item::read(&network, &bytes).unwrap();
         if let Record::Entry(entry) = item.record {
-            let made = Made { id: entry.id, bytes, content_key: [0; 32] };
+            let made = SignedEntry { id: entry.id, bytes, content_key: [0; 32] };
             logs.entry(entry.header.author).or_default().push(made);
         }
     }
@@ -74,50 +74,50 @@ fn node(items: &[ItemNumber], digest: [u8; 32]) -> NodeFacts {
 }
 
 #[test]
-fn a_digest_that_is_not_that_of_the_items() {
-    let (mut world, _, _) = good_day();
-    holds(&world.facts());
+fn wrong_node_digest_is_reported() {
+    let (mut world, _, _) = settled_scenario();
+    assert_passes(&world.facts());
     world.facts.moments[0].quiet = false;
     world.facts.moments[0].nodes[1].digest = Some([1; 32]);
-    breaks(&world.facts(), Convergence, "node 1 states another digest");
+    assert_violates(&world.facts(), Convergence, "node 1 states another digest");
 }
 
 #[test]
-fn a_quiet_component_that_does_not_agree() {
-    let (mut world, people, made) = good_day();
+fn diverged_idle_nodes_are_reported() {
+    let (mut world, people, made) = settled_scenario();
     let less = world.node(1, &[&made[0]]);
     world.facts.moments[0].nodes[1] = less.clone();
-    breaks(&world.facts(), Convergence, "differ in 1 authors");
+    assert_violates(&world.facts(), Convergence, "differ in 1 authors");
     let found = judge(&world.facts()).unwrap();
     assert_eq!(found[0].items, [people[0].author().key], "the author is named");
     // If the nodes' items were not recorded, their digests are compared instead.
     for node in &mut world.facts.moments[0].nodes {
         node.core = None;
     }
-    breaks(&world.facts(), Convergence, "state different digests");
+    assert_violates(&world.facts(), Convergence, "state different digests");
     // Nodes may differ while they are partitioned or still syncing.
     world.facts.moments[0].nodes[1].component = 1;
-    holds(&world.facts());
+    assert_passes(&world.facts());
     world.facts.moments[0].nodes[1].component = 0;
     world.facts.moments[0].quiet = false;
-    holds(&world.facts());
+    assert_passes(&world.facts());
 }
 
 #[test]
-fn scopes_agree_as_far_as_they_reach() {
-    let (mut world, people, made) = good_day();
+fn scoped_nodes_must_agree_only_within_range() {
+    let (mut world, people, made) = settled_scenario();
     let place =
         hundi_auditor::sync::position(&world.network, &people[0].author().to_bytes()) >> 63 << 63;
     let less = world.node(1, &[&made[0]]);
     let scoped = |first| NodeFacts { scope: Some(Range { bits: 1, first }), ..less.clone() };
     world.facts.moments[0].nodes[1] = scoped(place ^ 1 << 63);
-    holds(&world.facts());
+    assert_passes(&world.facts());
     world.facts.moments[0].nodes[1] = scoped(place);
-    breaks(&world.facts(), Convergence, "differ in 1 authors");
+    assert_violates(&world.facts(), Convergence, "differ in 1 authors");
 }
 
 /// Signs two conflicting payments of 100, one to each payee.
-fn double_spend(world: &mut World, people: &[Person; 3]) -> [Made; 2] {
+fn double_spend(world: &mut World, people: &[Person; 3]) -> [SignedEntry; 2] {
     let [payer, first, second] = people;
     world.facts.honest.remove(&payer.author());
     let draft = payer.next(1, 100);
@@ -125,13 +125,13 @@ fn double_spend(world: &mut World, people: &[Person; 3]) -> [Made; 2] {
 }
 
 #[test]
-fn two_headers_in_a_component_without_a_proof() {
-    let (mut world, people) = village();
+fn missing_double_spend_proof_is_reported() {
+    let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let both = [&made[0], &made[1]];
     let nodes = [0, 1].map(|node| world.node(node, &both));
     world.quiet(nodes.to_vec());
-    breaks(&world.facts(), Evidence, "node 1 holds no proof");
+    assert_violates(&world.facts(), Evidence, "node 1 holds no proof");
     // Give both nodes the proof. Clear their digests, because the test model does not cover proofs.
     let proof = making::proof(&world.network, people[0].author(), both);
     let proof = world.facts.items.note(&proof);
@@ -139,27 +139,27 @@ fn two_headers_in_a_component_without_a_proof() {
         node.core.as_mut().unwrap().push(proof);
         node.digest = None;
     }
-    holds(&world.facts());
+    assert_passes(&world.facts());
     // Remove one node's proof, and partition that node so that convergence is not also violated.
     world.facts.moments[0].nodes[0].core.as_mut().unwrap().pop();
     world.facts.moments[0].nodes[0].component = 1;
-    breaks(&world.facts(), Evidence, "node 0 holds no proof");
+    assert_violates(&world.facts(), Evidence, "node 0 holds no proof");
 }
 
 #[test]
-fn two_headers_each_in_its_own_component_are_no_evidence() {
-    let (mut world, people) = village();
+fn partitioned_double_spend_needs_no_proof() {
+    let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let mut nodes = [world.node(0, &[&made[0]]), world.node(1, &[&made[1]])];
     nodes[1].component = 1;
     world.quiet(nodes.to_vec());
-    holds(&world.facts());
+    assert_passes(&world.facts());
 }
 
 /// Nodes need not hold a double-spend proof against an author that has no valid grant.
 #[test]
-fn two_headers_of_somebody_that_nobody_certifies() {
-    let (mut world, people) = village();
+fn author_without_grant_needs_no_proof() {
+    let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let mut node = world.node(0, &[&made[0], &made[1]]);
     let core = node.core.as_mut().unwrap();
@@ -167,40 +167,40 @@ fn two_headers_of_somebody_that_nobody_certifies() {
     core.retain(|item| !grant(item));
     node.digest = None;
     world.quiet(vec![node]);
-    holds(&world.facts());
+    assert_passes(&world.facts());
 }
 
 #[test]
-fn quiet_nodes_that_differ_in_records_of_banks() {
-    let (mut world, _, _) = good_day();
+fn diverged_bank_records_are_reported() {
+    let (mut world, _, _) = settled_scenario();
     let bulletin = making::bulletin(&world.network, &world.online, 1, 5);
     let bulletin = world.facts.items.note(&bulletin);
     let node = &mut world.facts.moments[0].nodes[1];
     node.core.as_mut().unwrap().push(bulletin);
     node.digest = None;
-    breaks(&world.facts(), Convergence, "differ in records of banks");
+    assert_violates(&world.facts(), Convergence, "differ in records of banks");
 }
 
 #[test]
-fn a_bank_that_does_not_freeze() {
-    let (mut world, people) = village();
+fn missing_freeze_after_double_spend_is_reported() {
+    let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let [payer, first, _] = &people;
-    world.through(&made[0], payer, first, 100);
+    world.deliver_and_settle(&made[0], payer, first, 100);
     let proof = making::proof(&world.network, payer.author(), [&made[0], &made[1]]);
     world.arrive(&proof);
-    breaks(&world.facts(), Evidence, "froze nobody");
+    assert_violates(&world.facts(), Evidence, "froze nobody");
     world.freeze(payer);
-    holds(&world.facts());
+    assert_passes(&world.facts());
 }
 
 /// A node may hold at most the 64 entries of an author's carry window in its core set.
 #[test]
-fn a_core_beyond_its_windows() {
-    let (mut world, people) = village();
+fn entries_beyond_carry_window_are_reported() {
+    let (mut world, people) = three_customers();
     let payer = &people[0];
     world.facts.honest.remove(&payer.author());
-    let made: Vec<Made> = (0..70)
+    let made: Vec<SignedEntry> = (0..70)
         .map(|sequence| {
             let spent_total = u64::from(sequence) + 1;
             let previous = [u8::from(sequence > 0); 32];
@@ -213,13 +213,13 @@ fn a_core_beyond_its_windows() {
     node.digest = None;
     node.counters = Some(Counters { core_entries: 64, ..Counters::default() });
     world.facts.moments.push(Moment { quiet: false, nodes: vec![node] });
-    holds(&world.facts());
+    assert_passes(&world.facts());
     world.facts.moments[0].nodes[0].counters.as_mut().unwrap().core_entries = 65;
-    breaks(&world.facts(), Bounded, "counts 65 core entries, at most 64");
+    assert_violates(&world.facts(), Bounded, "counts 65 core entries, at most 64");
 }
 
 #[test]
-fn counters_above_their_limits() {
+fn counters_above_limits_are_reported() {
     let within = Counters {
         core_entries: 2,
         cache_items: [10, 10],
@@ -228,9 +228,9 @@ fn counters_above_their_limits() {
         verified_refused: 3,
         verified_uncertified: 64,
     };
-    let (mut world, _, _) = good_day();
+    let (mut world, _, _) = settled_scenario();
     world.facts.moments[0].nodes[0].counters = Some(within.clone());
-    holds(&world.facts());
+    assert_passes(&world.facts());
     let beyond = [
         (Counters { core_entries: 3, ..within.clone() }, "core entries"),
         (Counters { cache_items: [11, 10], ..within.clone() }, "cached items"),
@@ -241,6 +241,6 @@ fn counters_above_their_limits() {
     ];
     for (counters, words) in beyond {
         world.facts.moments[0].nodes[0].counters = Some(counters);
-        breaks(&world.facts(), Bounded, words);
+        assert_violates(&world.facts(), Bounded, words);
     }
 }

@@ -120,7 +120,7 @@ pub(crate) fn grant(
 }
 
 /// The checkpoint fields that vary between tests.
-pub(crate) struct Said<'a> {
+pub(crate) struct CheckpointFields<'a> {
     pub(crate) number: u32,
     pub(crate) frontier: Option<(u32, [u8; 32])>,
     pub(crate) live: &'a [(u16, u64, u64)],
@@ -131,7 +131,7 @@ pub(crate) fn checkpoint(
     network: &[u8; 32],
     online: &Keys,
     of: Author,
-    said: &Said<'_>,
+    said: &CheckpointFields<'_>,
 ) -> Vec<u8> {
     let salt = [7; 16];
     let mut record = vec![1];
@@ -200,7 +200,7 @@ impl Draft {
 
 /// A signed, encoded log entry with its id and content key.
 #[derive(Clone)]
-pub(crate) struct Made {
+pub(crate) struct SignedEntry {
     pub(crate) id: [u8; 32],
     pub(crate) bytes: Vec<u8>,
     pub(crate) content_key: [u8; 32],
@@ -236,7 +236,7 @@ pub(crate) fn entry(
     draft: &Draft,
     plaintext: &[u8],
     other: Option<[u8; 32]>,
-) -> Made {
+) -> SignedEntry {
     let head = draft.head(by.author);
     let shared = agree(&by.sealing, bank_sealing).unwrap();
     let key = other.unwrap_or_else(|| content_key(network, &shared, &head));
@@ -251,12 +251,12 @@ pub(crate) fn entry(
     }
     let id = hash("hundi v1 entry header", network, &[&head, &body_hash(network, &body)]);
     let bytes = [&[7], &head[..], &by.sign(&id), &body].concat();
-    Made { id, bytes, content_key: key }
+    SignedEntry { id, bytes, content_key: key }
 }
 
 /// Builds the encoded double-spend proof for two contradicting entries.
-pub(crate) fn proof(network: &[u8; 32], of: Author, entries: [&Made; 2]) -> Vec<u8> {
-    let side = |made: &Made| {
+pub(crate) fn proof(network: &[u8; 32], of: Author, entries: [&SignedEntry; 2]) -> Vec<u8> {
+    let side = |made: &SignedEntry| {
         let record = &made.bytes[1..];
         let body = body_hash(network, &record[154..]);
         [&record[1..2], &record[36..90], &body, &record[90..154]].concat()
@@ -277,7 +277,7 @@ pub(crate) fn receipt(
     network: &[u8; 32],
     by: &Keys,
     bank_sealing: &[u8; 32],
-    made: &Made,
+    made: &SignedEntry,
     verdict: u8,
     freezes_epoch: u32,
 ) -> Vec<u8> {

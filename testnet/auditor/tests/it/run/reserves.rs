@@ -1,21 +1,21 @@
 //! Tests that the reserves of all of a double spender's grants are available to its payees.
 
-use super::making::{self, Draft, Made, Terms};
+use super::making::{self, Draft, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
-use super::{breaks, holds};
+use super::{assert_passes, assert_violates};
 use hundi_auditor::facts::{Account, Draw};
 use hundi_auditor::run::Invariant::LossRule;
 
 /// A double-spend scenario with two grants: one of 1,000, and one of 300 with a later claim
 /// deadline. Under the first, the payer signs 900, which is paid, and a conflicting 350, which has
 /// to wait.
-struct Cheated {
+struct TwoGrants {
     world: World,
     people: [Person; 3],
-    waits: Made,
+    waiting: SignedEntry,
 }
 
-impl Cheated {
+impl TwoGrants {
     fn new() -> Self {
         let mut world = World::new();
         let people = [11, 12, 13].map(|number| world.person(number));
@@ -27,11 +27,11 @@ impl Cheated {
         let paid = world.sign(&payer.keys, &draft, &making::payment(first.author()));
         (draft.amount, draft.spent_total) = (350, 350);
         let waits = world.sign(&payer.keys, &draft, &making::payment(second.author()));
-        world.through(&paid, payer, first, 900);
+        world.deliver_and_settle(&paid, payer, first, 900);
         world.arrive(&waits.bytes);
         world.answer(&waits, Some(1), 0, false);
         world.freeze(payer);
-        Self { world, people, waits }
+        Self { world, people, waiting: waits }
     }
 
     fn reserve(&self, serial: u16) -> Account {
@@ -48,42 +48,46 @@ impl Cheated {
     fn pay(&mut self) {
         let pending = Account::PendingIn(self.people[2].customer);
         let moved = [(self.reserve(1), -100), (self.reserve(2), -250), (pending, 350)];
-        self.world.post(Some(self.waits.id), &moved);
-        self.world.answer(&self.waits, Some(0), 350, true);
+        self.world.post(Some(self.waiting.id), &moved);
+        self.world.answer(&self.waiting, Some(0), 350, true);
     }
 }
 
 #[test]
-fn all_grants_pay_those_who_wait_for_one() {
-    let mut of = Cheated::new();
-    holds(&of.world.facts());
+fn waiting_payment_draws_on_all_reserves() {
+    let mut of = TwoGrants::new();
+    assert_passes(&of.world.facts());
     of.draw_at(2 * CLAIM_UNTIL + 1);
-    breaks(&of.world.facts(), LossRule, "350 passed over");
+    assert_violates(&of.world.facts(), LossRule, "350 passed over");
     of.pay();
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
 }
 
 #[test]
-fn nobody_is_drawn_before_all_claims_are_over() {
-    let mut of = Cheated::new();
+fn payout_before_last_claim_deadline_is_reported() {
+    let mut of = TwoGrants::new();
     of.draw_at(CLAIM_UNTIL + 1);
     of.pay();
-    breaks(&of.world.facts(), LossRule, "before the end of claims");
+    assert_violates(&of.world.facts(), LossRule, "before the end of claims");
 }
 
 #[test]
-fn nothing_returns_before_all_claims_are_over() {
-    let mut of = Cheated::new();
+fn release_before_last_claim_deadline_is_reported() {
+    let mut of = TwoGrants::new();
     of.world.clock_s = CLAIM_UNTIL + 1;
     let customer = Account::Customer(of.people[0].customer);
     of.world.post(None, &[(of.reserve(1), -100), (customer, 100)]);
-    breaks(&of.world.facts(), LossRule, "before all claims on who contradicted itself were over");
+    assert_violates(
+        &of.world.facts(),
+        LossRule,
+        "before all claims on who contradicted itself were over",
+    );
 }
 
 /// A double spender's payment to a linked customer must wait, even under an untouched grant.
 #[test]
-fn who_belongs_to_the_payer_waits() {
-    let mut of = Cheated::new();
+fn payment_to_linked_customer_must_wait() {
+    let mut of = TwoGrants::new();
     let [payer, first, _] = &of.people;
     let link = [payer.customer, first.customer];
     let draft = Draft { sequence: 5, previous: [1; 32], ..payer.next(2, 300) };
@@ -92,20 +96,20 @@ fn who_belongs_to_the_payer_waits() {
     let moved = [(of.reserve(2), -300), (Account::Customer(of.people[1].customer), 300)];
     of.world.post(Some(made.id), &moved);
     of.world.answer(&made, Some(0), 300, true);
-    holds(&of.world.facts());
+    assert_passes(&of.world.facts());
     of.world.bank().links.push(link);
-    breaks(&of.world.facts(), LossRule, "in which less was left");
+    assert_violates(&of.world.facts(), LossRule, "in which less was left");
 }
 
 /// A payment that is returned to the reserve may fund a waiting payment that did not fit on
 /// arrival.
 #[test]
-fn what_comes_back_is_for_who_waits() {
-    let mut of = Cheated::new();
+fn returned_payment_may_fund_waiting_entry() {
+    let mut of = TwoGrants::new();
     let back = [(of.reserve(1), 900), (Account::Customer(of.people[1].customer), -900)];
     let paid = of.world.bank().transactions.iter().rev().find_map(|it| it.entry).unwrap();
     of.world.post(Some(paid), &back);
     let [payer, _, second] = of.people.clone();
-    of.world.settle(&of.waits, &payer, &second, 350);
-    holds(&of.world.facts());
+    of.world.settle(&of.waiting, &payer, &second, 350);
+    assert_passes(&of.world.facts());
 }

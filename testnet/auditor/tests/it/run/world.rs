@@ -1,8 +1,8 @@
 //! A scenario builder for auditor tests: one bank and its customers, whose actions are recorded as
 //! observations.
 
-use super::making::{self, Draft, Keys, Made, Said, Terms};
-use crate::held::Held;
+use super::making::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
+use crate::held::ReplicaModel;
 use crate::{array, bytes, file, rows, sealing_secret};
 use hundi_auditor::facts::{
     Acceptance, Account, Answer, Arrival, BankFacts, Departure, Facts, Holder, ItemNumber, Moment,
@@ -117,7 +117,7 @@ impl World {
         self.sign_as_bank(&freeze)
     }
 
-    pub(crate) fn checkpoint(&mut self, of: &Person, said: &Said<'_>) -> ItemNumber {
+    pub(crate) fn checkpoint(&mut self, of: &Person, said: &CheckpointFields<'_>) -> ItemNumber {
         let item = making::checkpoint(&self.network, &self.online, of.keys.author, said);
         self.sign_as_bank(&item)
     }
@@ -138,13 +138,13 @@ impl World {
     }
 
     /// Signs an arbitrary log entry and records that it was persisted, then sent.
-    pub(crate) fn sign(&mut self, by: &Keys, draft: &Draft, plaintext: &[u8]) -> Made {
+    pub(crate) fn sign(&mut self, by: &Keys, draft: &Draft, plaintext: &[u8]) -> SignedEntry {
         let made = making::entry(&self.network, by, &self.bank_sealing, draft, plaintext, None);
         self.note(&made);
         made
     }
 
-    pub(crate) fn note(&mut self, made: &Made) -> ItemNumber {
+    pub(crate) fn note(&mut self, made: &SignedEntry) -> ItemNumber {
         let item = self.facts.items.note(&made.bytes);
         let (step, durable, left) = (self.tick(), self.tick(), self.tick());
         self.facts.signings.push(Signing { item, step, durable: Some(durable) });
@@ -153,20 +153,26 @@ impl World {
     }
 
     /// Signs the payer's next payment under grant serial 1 and advances its log.
-    pub(crate) fn pay(&mut self, payer: &mut Person, payee: &Person, amount: u64) -> Made {
+    pub(crate) fn pay(&mut self, payer: &mut Person, payee: &Person, amount: u64) -> SignedEntry {
         let draft = payer.next(1, amount);
         let made = self.sign(&payer.keys, &draft, &making::payment(payee.keys.author));
-        payer.follow(&draft, &made);
+        payer.advance_log(&draft, &made);
         made
     }
 
-    pub(crate) fn accept(&mut self, payee: &Person, made: &Made, amount: u64) {
+    pub(crate) fn accept(&mut self, payee: &Person, made: &SignedEntry, amount: u64) {
         let (payee, at_ms) = (payee.keys.author, self.step);
         self.facts.acceptances.push(Acceptance { payee, entry: made.id, at_ms, amount });
     }
 
     /// Builds a payee's receipt for an entry and delivers it to the bank.
-    pub(crate) fn tell(&mut self, by: &Person, of: &Made, verdict: u8, freezes_epoch: u32) {
+    pub(crate) fn deliver_receipt(
+        &mut self,
+        by: &Person,
+        of: &SignedEntry,
+        verdict: u8,
+        freezes_epoch: u32,
+    ) {
         let (network, sealing) = (self.network, self.bank_sealing);
         let receipt = making::receipt(&network, &by.keys, &sealing, of, verdict, freezes_epoch);
         self.arrive(&receipt);
@@ -178,7 +184,13 @@ impl World {
     }
 
     /// Pays an entry from the payer's reserve and records the final outcome as settled.
-    pub(crate) fn settle(&mut self, made: &Made, payer: &Person, payee: &Person, amount: u64) {
+    pub(crate) fn settle(
+        &mut self,
+        made: &SignedEntry,
+        payer: &Person,
+        payee: &Person,
+        amount: u64,
+    ) {
         let author = payer.keys.author;
         let moved = [
             (Account::Reserve { author, serial: 1 }, -(amount as i64)),
@@ -188,13 +200,25 @@ impl World {
         self.answer(made, Some(0), amount, true);
     }
 
-    pub(crate) fn answer(&mut self, made: &Made, outcome: Option<u8>, amount: u64, last: bool) {
+    pub(crate) fn answer(
+        &mut self,
+        made: &SignedEntry,
+        outcome: Option<u8>,
+        amount: u64,
+        last: bool,
+    ) {
         let answer = Answer { entry: made.id, clock_s: self.clock_s, outcome, amount, last };
         self.bank().answers.push(answer);
     }
 
     /// Delivers an entry to the bank and settles it.
-    pub(crate) fn through(&mut self, made: &Made, payer: &Person, payee: &Person, amount: u64) {
+    pub(crate) fn deliver_and_settle(
+        &mut self,
+        made: &SignedEntry,
+        payer: &Person,
+        payee: &Person,
+        amount: u64,
+    ) {
         self.arrive(&made.bytes);
         self.settle(made, payer, payee, amount);
     }
@@ -216,20 +240,20 @@ impl World {
 
     /// Returns a snapshot of a node that holds all certificates, all grants and `entries`. Its
     /// digest comes from the simplified test model.
-    pub(crate) fn node(&self, node: u32, entries: &[&Made]) -> NodeFacts {
+    pub(crate) fn node(&self, node: u32, entries: &[&SignedEntry]) -> NodeFacts {
         let mut facts = self.facts.clone();
-        let mut held = Held::new(self.network);
+        let mut held = ReplicaModel::new(self.network);
         let mut core = Vec::new();
         let records = self.facts.banks[0].signed.iter().copied().chain([self.certificate]);
         for number in records {
             let bytes = self.facts.items.bytes(number);
             if matches!(bytes[0], 1 | 2) && !core.contains(&number) {
-                held.take(bytes);
+                held.add_item(bytes);
                 core.push(number);
             }
         }
         for made in entries {
-            held.take(&made.bytes);
+            held.add_item(&made.bytes);
             core.push(facts.items.note(&made.bytes));
         }
         let digest = sync::digest(&self.network, &sync::sum(&held.core()));
@@ -272,7 +296,7 @@ impl Person {
         }
     }
 
-    pub(crate) fn follow(&mut self, draft: &Draft, made: &Made) {
+    pub(crate) fn advance_log(&mut self, draft: &Draft, made: &SignedEntry) {
         self.sequence = draft.sequence + 1;
         self.previous = made.id;
         self.spent_total = draft.spent_total;
@@ -280,7 +304,7 @@ impl Person {
 }
 
 /// Creates three customers. The first has a spending grant of 1,000 with a guarantee of 500.
-pub(crate) fn village() -> (World, [Person; 3]) {
+pub(crate) fn three_customers() -> (World, [Person; 3]) {
     let mut world = World::new();
     let people = [11, 12, 13].map(|number| world.person(number));
     world.grant(&people[0], &terms(1, 1_000, 500));
@@ -288,15 +312,15 @@ pub(crate) fn village() -> (World, [Person; 3]) {
 }
 
 /// Creates a violation-free scenario in which two payments are accepted, replicated and settled.
-pub(crate) fn good_day() -> (World, [Person; 3], [Made; 2]) {
-    let (mut world, mut people) = village();
+pub(crate) fn settled_scenario() -> (World, [Person; 3], [SignedEntry; 2]) {
+    let (mut world, mut people) = three_customers();
     let [payer, first, second] = &mut people;
     let made = [world.pay(payer, first, 100), world.pay(payer, second, 50)];
     world.accept(first, &made[0], 100);
     world.accept(second, &made[1], 50);
     let nodes = [0, 1].map(|node| world.node(node, &[&made[0], &made[1]]));
     world.quiet(nodes.to_vec());
-    world.through(&made[0], payer, first, 100);
-    world.through(&made[1], payer, second, 50);
+    world.deliver_and_settle(&made[0], payer, first, 100);
+    world.deliver_and_settle(&made[1], payer, second, 50);
     (world, people, made)
 }

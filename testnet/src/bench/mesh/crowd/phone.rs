@@ -22,11 +22,11 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 const READ_BUFFER_BYTES: usize = 4_096;
 
 /// Time without a frame from the gateway after which a sync session counts as finished.
-const SILENCE: Duration = Duration::from_millis(250);
+const SESSION_IDLE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A command for a phone task. The next one may be sent only after [`Event::Done`], except after
 /// [`PhoneCommand::Connect`].
-pub(super) enum Order {
+pub(super) enum PhoneCommand {
     Pay {
         body: Value,
         due: Instant,
@@ -53,7 +53,7 @@ pub(super) fn spawn(
     device: Device,
     bank: SocketAddr,
     reports: Reports,
-) -> Sender<Order> {
+) -> Sender<PhoneCommand> {
     let (sender, orders) = channel(1);
     tokio::spawn(async move {
         if let Err(error) = serve(phone, device, bank, orders, &reports).await {
@@ -67,7 +67,7 @@ async fn serve(
     phone: usize,
     mut device: Device,
     bank: SocketAddr,
-    mut orders: Receiver<Order>,
+    mut orders: Receiver<PhoneCommand>,
     reports: &Reports,
 ) -> Result<()> {
     let mut socket = Some(connect(&mut device, bank).await?);
@@ -94,21 +94,21 @@ async fn serve(
             }
             order = orders.recv() => match order {
                 None => return Ok(()),
-                Some(Order::Pay { body, due }) => unsettled = Some((device.pay(body)?, due)),
+                Some(PhoneCommand::Pay { body, due }) => unsettled = Some((device.pay(body)?, due)),
                 Some(order) => {
                     if socket.take().is_some() {
                         device.call(CallKind::Disconnected(BANK.into()), &[])?;
                     }
-                    session = matches!(order, Order::Sync(_)).then(|| (Instant::now(), false));
+                    session = matches!(order, PhoneCommand::Sync(_)).then(|| (Instant::now(), false));
                     match order {
-                        Order::Connect(bank) | Order::Sync(bank) => {
+                        PhoneCommand::Connect(bank) | PhoneCommand::Sync(bank) => {
                             socket = Some(connect(&mut device, bank).await?);
                         }
                         _ => done(Instant::now()),
                     }
                 }
             },
-            () = async { sleep(SILENCE).await }, if matches!(session, Some((_, true))) => {
+            () = async { sleep(SESSION_IDLE_TIMEOUT).await }, if matches!(session, Some((_, true))) => {
                 session.take().into_iter().for_each(|(since, _)| done(since));
             }
             () = sleep(Duration::from_millis(wait_ms)) => {

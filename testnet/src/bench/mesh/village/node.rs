@@ -39,7 +39,7 @@ impl Node {
         let mut node = Self { engine, items, state, sent, wake_ms, calls };
         let outputs =
             node.engine.control(0, [0; 32], Control::Village { id: Some([1; 8]) }, &node.items);
-        node.carry_out(START.into(), outputs);
+        node.handle_outputs(START.into(), outputs);
         Ok(node)
     }
 
@@ -51,10 +51,10 @@ impl Node {
     pub(super) fn handle(&mut self, now: u64, input: Input) {
         let entropy = self.entropy();
         let outputs = self.engine.handle(now * 1_000, entropy, input, &self.items);
-        self.carry_out(now, outputs);
+        self.handle_outputs(now, outputs);
     }
 
-    fn carry_out(&mut self, now: u64, outputs: Outputs) {
+    fn handle_outputs(&mut self, now: u64, outputs: Outputs) {
         for output in outputs {
             match output {
                 Output::Persist { number, writes } => {

@@ -2,7 +2,7 @@
 //! to the controller, because virtual controllers ignore them and send immediately.
 
 use super::super::node::until;
-use super::super::{Guest, Seen, count, restart_bluetoothd};
+use super::super::{Guest, Observations, count_in_log, restart_bluetoothd};
 use anyhow::{Context, Result, ensure};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -17,14 +17,15 @@ const SLOW_MS: u64 = 1_280;
 /// Longest advertising interval that the driver requests while awaiting a payment, in milliseconds.
 const FAST_MS: u64 = 100;
 /// BlueZ configuration from `docs/guides/laptops.md`, which sets a fast advertising interval.
-const BY_OWNER: &str =
+const FIXED_INTERVAL_CONFIG: &str =
     "[GATT]\nChannels = 1\n[LE]\nMinAdvertisementInterval = 160\nMaxAdvertisementInterval = 160\n";
 /// BlueZ configuration that honours the advertising interval requested by applications.
-pub(super) const BY_PROGRAMS: &str = "[General]\nExperimental = true\n[GATT]\nChannels = 1\n";
+pub(super) const EXPERIMENTAL_CONFIG: &str =
+    "[General]\nExperimental = true\n[GATT]\nChannels = 1\n";
 
 /// Pays a payee whose adapter is also discoverable over classic Bluetooth. BlueZ prefers that
 /// transport, which does not offer the payment service.
-pub(super) fn pay_discoverable(guest: &mut Guest) -> Result<Seen> {
+pub(super) fn pay_discoverable(guest: &mut Guest) -> Result<Observations> {
     set_discoverable(true)?;
     let paid = super::pay(guest, &["--gatt-only"]);
     set_discoverable(false)?;
@@ -33,18 +34,20 @@ pub(super) fn pay_discoverable(guest: &mut Guest) -> Result<Seen> {
 
 /// Checks the payee's advertising interval under each BlueZ configuration, and that only the slow
 /// one logs a warning.
-pub(super) fn intervals(guest: &mut Guest) -> Result<Seen> {
-    let debian = super::channels(1);
-    for (configuration, ms, warnings) in
-        [(debian.as_str(), SLOW_MS, 1), (BY_OWNER, FAST_MS, 0), (BY_PROGRAMS, FAST_MS, 0)]
-    {
+pub(super) fn intervals(guest: &mut Guest) -> Result<Observations> {
+    let debian = super::channels_config(1);
+    for (configuration, ms, warnings) in [
+        (debian.as_str(), SLOW_MS, 1),
+        (FIXED_INTERVAL_CONFIG, FAST_MS, 0),
+        (EXPERIMENTAL_CONFIG, FAST_MS, 0),
+    ] {
         restart_bluetoothd(Some(configuration))?;
         let monitor = Monitor::start(guest.payload.join("air.btsnoop"))?;
         let payee = guest.start("ravi", ADAPTER, &[])?;
         payee.request("1.00")?;
         let advertised = || Ok(monitor.intervals_ms()?.last() == Some(&ms));
         until(advertised).with_context(|| format!("{ms} ms, with {configuration}"))?;
-        let told = count(payee.log(), WARNING);
+        let told = count_in_log(payee.log(), WARNING);
         ensure!(told == warnings, "warned {told} times, with {configuration}");
         payee.stop()?;
     }
@@ -118,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_interval_is_that_of_the_command_to_the_controller() {
+    fn interval_is_parsed_only_from_hci_commands() {
         let text = "@ MGMT Command: Add Extended Adver.. (0x0054) plen 18  {0x0001} [hci0] 2.394\n\
                     \x20       Max advertising interval: 0.000 msec (0x0000)\n\
                     < HCI Command: LE Set Extended Adve.. (0x08|0x0036) plen 25  #1 [hci0] 2.397287\n\

@@ -2,7 +2,7 @@
 //! Bluetooth must settle exactly once, and the accounts must balance.
 
 use super::super::node::{Node, until};
-use super::super::{Guest, Seen};
+use super::super::{Guest, Observations};
 use crate::town::answers::{Audit, Books};
 use crate::town::process::{Process, first_listening};
 use anyhow::{Context, Result, ensure};
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// Devices that connect to the bank, including the double spender and its clone.
 const PEOPLE: [&str; 6] = ["asha", "ravi", "sita", "mira", "kiran", "clone"];
 
-pub(super) fn settles(guest: &mut Guest) -> Result<Seen> {
+pub(super) fn settles(guest: &mut Guest) -> Result<Observations> {
     let log = guest.payload.join("gateway.log");
     let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
     let mut gateway = Process::start(&guest.program("hundi-gateway"), &guest.bank(), &log, &args)?;
@@ -21,7 +21,7 @@ pub(super) fn settles(guest: &mut Guest) -> Result<Seen> {
     let bank = first_listening(gateway.client())?.to_string();
     let mut nodes: Vec<Node> = Vec::new();
     for name in PEOPLE {
-        nodes.push(guest.start_plain(name, &["--reach", &bank])?);
+        nodes.push(guest.start_node(name, &["--reach", &bank])?);
     }
     let mut settled = BTreeSet::new();
     for node in &nodes {

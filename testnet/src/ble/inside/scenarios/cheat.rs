@@ -1,21 +1,21 @@
 //! Double-spend scenario: a device and its clone pay two stalls that are never in range of each
 //! other, and a third device travels between the stalls.
 
-use super::super::{Guest, Seen};
+use super::super::{Guest, Observations};
 use anyhow::{Result, ensure};
 
 /// Amount paid to each stall.
-const PROMISED: &str = "7.00";
+const AMOUNT: &str = "7.00";
 
 /// Checks that both stalls accept the conflicting payments, and that each holds a double-spend
 /// proof once the travelling device has brought it the other stall's payment.
-pub(super) fn double_spend(guest: &mut Guest) -> Result<Seen> {
+pub(super) fn double_spend(guest: &mut Guest) -> Result<Observations> {
     let mut paid = Vec::new();
     let mut author = None;
     for (cheat, payee) in [("kiran", "ravi"), ("clone", "sita")] {
         let payee = guest.start(payee, "hci0", &[])?;
         let cheat = guest.start(cheat, "hci1", &[])?;
-        paid.push(cheat.pay_received(&payee.request(PROMISED)?)?.id);
+        paid.push(cheat.pay_received(&payee.request(AMOUNT)?)?.id);
         author = Some(cheat.author()?);
         cheat.stop()?;
         payee.stop()?;

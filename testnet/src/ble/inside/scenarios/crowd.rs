@@ -2,7 +2,7 @@
 //! multiple connections.
 
 use super::super::node::Node;
-use super::super::{Guest, Seen};
+use super::super::{Guest, Observations};
 use anyhow::{Result, ensure};
 
 /// The payers, each with its own adapter.
@@ -11,7 +11,7 @@ const CROWD: [(&str, &str); 3] = [("asha", "hci1"), ("sita", "hci2"), ("mira", "
 /// Three new devices sync with the payee, then pay the same request simultaneously. One must get a
 /// receipt and the others a signed refusal, either directly or via the mesh, because the payee
 /// stops advertising a paid request.
-pub(super) fn three(guest: &mut Guest) -> Result<Seen> {
+pub(super) fn three_payers(guest: &mut Guest) -> Result<Observations> {
     let payee = guest.start("ravi", "hci0", &[])?;
     let uri = payee.request_by_network("1.00")?;
     let earlier = super::pay_by_network(guest, &payee, &uri, "kiran")?;

@@ -2,13 +2,13 @@
 //! stack.
 
 use super::super::node::Node;
-use super::super::{Guest, Seen, count, restart_bluetoothd};
+use super::super::{Guest, Observations, count_in_log, restart_bluetoothd};
 use anyhow::{Result, bail, ensure};
 use hundi_transports::conformance::PATIENCE;
 use std::time::{Duration, Instant};
 
 /// Log text that the payee's Bluetooth driver writes for each received fragment.
-const ARRIVED: &str = "owner::connections: written address=";
+const FRAGMENT_LOG: &str = "owner::connections: written address=";
 /// Number of fragments in a first-time payer's offer at BlueZ's MTU of 517.
 const FRAGMENTS: usize = 4;
 /// Number of times the payee is started. BlueZ picks one of six service layouts at random.
@@ -18,38 +18,38 @@ const WAIT_S: u64 = 5;
 
 /// The fragment of the payer's first message at which the payee is killed.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum When {
+pub(super) enum KillPoint {
     First,
     Middle,
     Last,
 }
 
-impl When {
+impl KillPoint {
     fn fragments(self) -> usize {
         match self {
-            When::First => 1,
-            When::Middle => FRAGMENTS / 2,
-            When::Last => FRAGMENTS,
+            KillPoint::First => 1,
+            KillPoint::Middle => FRAGMENTS / 2,
+            KillPoint::Last => FRAGMENTS,
         }
     }
 }
 
 /// Kills the payee at the given fragment. The payment must stay unconfirmed until the payee
 /// restarts, and then be received exactly once.
-pub(super) fn vanish(guest: &mut Guest, when: When) -> Result<Seen> {
+pub(super) fn kill_payee(guest: &mut Guest, when: KillPoint) -> Result<Observations> {
     let payee = guest.start("sita", "hci0", &["--gatt-only"])?;
     let payer = guest.start("asha", "hci1", &["--gatt-only"])?;
     let uri = payee.request("2.00")?;
-    let before = count(payee.log(), ARRIVED);
+    let before = count_in_log(payee.log(), FRAGMENT_LOG);
     let (first, arrived) = std::thread::scope(|scope| -> Result<_> {
         let paying = scope.spawn(|| payer.pay(&uri, WAIT_S));
         let log = payee.log().to_owned();
         await_fragments(&log, before + when.fragments())?;
         payee.kill()?;
         let first = paying.join().map_err(|_| anyhow::anyhow!("the payer broke down"))??;
-        Ok((first, count(&log, ARRIVED) - before))
+        Ok((first, count_in_log(&log, FRAGMENT_LOG) - before))
     })?;
-    if matches!(when, When::First | When::Middle) {
+    if matches!(when, KillPoint::First | KillPoint::Middle) {
         let open = matches!(first.state.as_str(), "signed" | "delivered");
         ensure!(open, "without all of its fragments it is {}", first.state);
     }
@@ -66,11 +66,14 @@ pub(super) fn vanish(guest: &mut Guest, when: When) -> Result<Seen> {
 
 /// Calls `interrupt` to take Bluetooth down and up after the first fragment, then checks that the
 /// payment completes.
-pub(super) fn interrupted(guest: &mut Guest, interrupt: fn() -> Result<()>) -> Result<Seen> {
+pub(super) fn interrupted(
+    guest: &mut Guest,
+    interrupt: fn() -> Result<()>,
+) -> Result<Observations> {
     let payee = guest.start("sita", "hci0", &["--gatt-only"])?;
     let payer = guest.start("asha", "hci1", &["--gatt-only"])?;
     let uri = payee.request("2.00")?;
-    let before = count(payee.log(), ARRIVED);
+    let before = count_in_log(payee.log(), FRAGMENT_LOG);
     let first = std::thread::scope(|scope| -> Result<_> {
         let paying = scope.spawn(|| payer.pay(&uri, WAIT_S));
         await_fragments(payee.log(), before + 1)?;
@@ -88,7 +91,7 @@ pub(super) fn interrupted(guest: &mut Guest, interrupt: fn() -> Result<()>) -> R
 
 /// Restarts the payee between payments, while the payer's system still caches the payee's earlier
 /// GATT services.
-pub(super) fn restarts(guest: &mut Guest) -> Result<Seen> {
+pub(super) fn restarts(guest: &mut Guest) -> Result<Observations> {
     let payer = guest.start("asha", "hci1", &["--gatt-only"])?;
     let mut slowest = Duration::ZERO;
     for _ in 0..STARTS {
@@ -117,7 +120,7 @@ fn resume(guest: &mut Guest, payer: &Node, payee: &Node, uri: &str, id: &str) ->
 
 fn await_fragments(log: &std::path::Path, wanted: usize) -> Result<()> {
     let start = Instant::now();
-    while count(log, ARRIVED) < wanted {
+    while count_in_log(log, FRAGMENT_LOG) < wanted {
         if start.elapsed() > PATIENCE {
             bail!("{} fragments have not arrived", wanted);
         }

@@ -3,7 +3,7 @@
 //! signed by a hundi wallet to a hundi payee and returns the response, or attacks the payee.
 
 use super::super::node::{Node, until};
-use super::super::{Guest, Seen};
+use super::super::{Guest, Observations};
 use anyhow::{Context, Result, ensure};
 use hundi_engine::{Input, LinkId, LinkKind};
 use hundi_node::daemon::{Overlay, open_engine};
@@ -21,11 +21,11 @@ const ADAPTER: &str = "hci1";
 const ATTACKS: [&str; 6] =
     ["garbage", "slow", "endless", "wrong_key", "replay", "hundred_connections"];
 /// The only attack that includes a valid payment, which must be received exactly once.
-const PAYS: &str = "replay";
+const PAYING_ATTACK: &str = "replay";
 
 /// JSON output of `payer.py`.
 #[derive(Debug, Deserialize)]
-struct Paid {
+struct PayerOutput {
     found_ms: u64,
     connected_ms: u64,
     answered_ms: u64,
@@ -36,7 +36,7 @@ struct Paid {
 
 /// JSON output of `attacker.py`.
 #[derive(Debug, Deserialize)]
-struct Attacked {
+struct AttackOutput {
     held: bool,
     #[serde(default)]
     why: String,
@@ -46,19 +46,20 @@ struct Attacked {
 
 /// Signs a payment with the wallet, stops the wallet, and delivers the payment with the independent
 /// client.
-pub(super) fn pays(guest: &mut Guest, bearer: &str) -> Result<Seen> {
+pub(super) fn pays(guest: &mut Guest, bearer: &str) -> Result<Observations> {
     let payee = guest.start("ravi", "hci0", &[])?;
     let uri = payee.request("4.00")?;
     let mut signed = sign(guest, &uri)?;
     let args = ["--link", &uri, "--bearer", bearer, "--offer"].map(PathBuf::from);
-    let output = on_its_own(guest, "payer.py", &[&args[..], &[signed.offer.clone()]].concat())?;
+    let output =
+        run_client_script(guest, "payer.py", &[&args[..], &[signed.offer.clone()]].concat())?;
     let said = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "it could not pay: {}", said.trim());
-    let paid: Paid = serde_json::from_slice(&output.stdout).context("what it printed")?;
-    signed.is_received_with(&paid.receipt_hex, &payee)?;
+    let paid: PayerOutput = serde_json::from_slice(&output.stdout).context("what it printed")?;
+    signed.check_receipt(&paid.receipt_hex, &payee)?;
     guest.accepted.push(signed.id);
     payee.stop()?;
-    let mut seen = Seen::from("paid, and its receipt is one to our wallet".to_owned());
+    let mut seen = Observations::from("paid, and its receipt is one to our wallet".to_owned());
     for (name, value) in [
         ("found_ms", paid.found_ms),
         ("connected_ms", paid.connected_ms),
@@ -72,16 +73,16 @@ pub(super) fn pays(guest: &mut Guest, bearer: &str) -> Result<Seen> {
 }
 
 /// Runs each attack against one payee, followed by an honest payment.
-pub(super) fn attacks(guest: &mut Guest) -> Result<Seen> {
+pub(super) fn attacks(guest: &mut Guest) -> Result<Observations> {
     let payee = guest.start("ravi", "hci0", &[])?;
     for attack in ATTACKS {
-        attacked(guest, &payee, attack).with_context(|| format!("attacked: {attack}"))?;
+        run_attack(guest, &payee, attack).with_context(|| format!("attacked: {attack}"))?;
     }
     payee.stop()?;
     Ok(format!("an honest payment after each of {}", ATTACKS.join(", ")).into())
 }
 
-fn attacked(guest: &mut Guest, payee: &Node, attack: &str) -> Result<()> {
+fn run_attack(guest: &mut Guest, payee: &Node, attack: &str) -> Result<()> {
     let uri = payee.request("4.00")?;
     let mut signed = sign(guest, &uri)?;
     let args = [
@@ -93,16 +94,16 @@ fn attacked(guest: &mut Guest, payee: &Node, attack: &str) -> Result<()> {
         payee.log().to_owned(),
         attack.into(),
     ];
-    let output = on_its_own(guest, "attacker.py", &args)?;
+    let output = run_client_script(guest, "attacker.py", &args)?;
     let said = String::from_utf8_lossy(&output.stderr);
-    let attacked: Attacked = serde_json::from_slice(&output.stdout)
+    let attacked: AttackOutput = serde_json::from_slice(&output.stdout)
         .with_context(|| format!("what it printed; it said: {}", said.trim()))?;
     eprintln!("{attack}: {}", attacked.figures);
     ensure!(attacked.held, "{}", attacked.why);
     let mut honest = uri;
-    if attack == PAYS {
+    if attack == PAYING_ATTACK {
         let receipt = attacked.figures["answer_hex"].as_str().context("no answer")?;
-        signed.is_received_with(receipt, payee)?;
+        signed.check_receipt(receipt, payee)?;
         guest.accepted.push(signed.id.clone());
         honest = payee.request("4.00")?;
     }
@@ -114,27 +115,27 @@ fn attacked(guest: &mut Guest, payee: &Node, attack: &str) -> Result<()> {
 }
 
 /// A signed payment, exported to a file for the independent client to deliver.
-struct Signed {
+struct SignedOffer {
     id: String,
     offer: PathBuf,
     wallet: Wallet,
 }
 
-fn sign(guest: &mut Guest, uri: &str) -> Result<Signed> {
-    let device = guest.start_plain("asha", &["--reach", "none"])?;
+fn sign(guest: &mut Guest, uri: &str) -> Result<SignedOffer> {
+    let device = guest.start_node("asha", &["--reach", "none"])?;
     let id = device.pay(uri, 0)?.id;
     device.stop()?;
     let wallet = Wallet::open(&guest.dir("asha"))?;
     let offer = guest.payload.join("offer");
     std::fs::write(&offer, wallet.offer(&id)?).context("the offer")?;
-    Ok(Signed { id, offer, wallet })
+    Ok(SignedOffer { id, offer, wallet })
 }
 
-impl Signed {
+impl SignedOffer {
     /// Checks that the wallet accepts the response as a receipt, and that the payee has the payment
     /// exactly once.
-    fn is_received_with(&mut self, receipt_hex: &str, payee: &Node) -> Result<()> {
-        self.wallet.take_answer(receipt_hex)?;
+    fn check_receipt(&mut self, receipt_hex: &str, payee: &Node) -> Result<()> {
+        self.wallet.handle_response(receipt_hex)?;
         ensure!(self.wallet.state(&self.id)? == "received", "what it brought is no receipt");
         let rows: Vec<_> = payee.rows()?.into_iter().filter(|row| row.id == self.id).collect();
         ensure!(rows.len() == 1 && rows[0].state == "received", "the payee has {rows:?}");
@@ -144,8 +145,8 @@ impl Signed {
 
 /// Runs one of the independent client's scripts with exclusive use of the adapter, then returns the
 /// adapter to BlueZ.
-fn on_its_own(guest: &Guest, program: &str, args: &[PathBuf]) -> Result<Output> {
-    adapter("down")?;
+fn run_client_script(guest: &Guest, program: &str, args: &[PathBuf]) -> Result<Output> {
+    set_adapter_state("down")?;
     let mut command = Command::new(guest.payload.join("python/python"));
     command.arg(guest.payload.join("foreign").join(program)).args(args);
     let output = command.stdin(Stdio::null()).output().context("the foreign central")?;
@@ -155,15 +156,15 @@ fn on_its_own(guest: &Guest, program: &str, args: &[PathBuf]) -> Result<Output> 
 
 /// Brings the payer's adapter down and up again.
 pub(super) fn switch_off_and_on() -> Result<()> {
-    adapter("down")?;
+    set_adapter_state("down")?;
     switch_on()
 }
 
 fn switch_on() -> Result<()> {
-    until(|| Ok(adapter("up").is_ok())).context("the adapter does not come back")
+    until(|| Ok(set_adapter_state("up").is_ok())).context("the adapter does not come back")
 }
 
-fn adapter(what: &str) -> Result<()> {
+fn set_adapter_state(what: &str) -> Result<()> {
     let status = Command::new("hciconfig").args([ADAPTER, what]).status().context("hciconfig")?;
     ensure!(status.success(), "hciconfig {ADAPTER} {what}");
     Ok(())
@@ -192,7 +193,7 @@ impl Wallet {
         self.engine.offer_of(&id, &self.shelf).context("there is nothing to offer")
     }
 
-    fn take_answer(&mut self, hex: &str) -> Result<()> {
+    fn handle_response(&mut self, hex: &str) -> Result<()> {
         let bytes = data_encoding::HEXLOWER.decode(hex.as_bytes()).context("the answer")?;
         let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let now_ms = u64::try_from(since.context("the clock")?.as_millis())?;

@@ -1,7 +1,7 @@
 //! Tests every payment method at a shop, with each side online, offline or at a village hub. Either
 //! the shop's own device verifies the payment, or no money moves.
 
-use super::{BOXES, Phone, Street, admin, invite};
+use super::{BOXES, Namespaces, Phone, admin, invite};
 use crate::until;
 use hundi_testnet::harness::counter::Counter;
 use hundi_testnet::harness::road::Road;
@@ -37,7 +37,7 @@ enum Funds {
     Delegated,
 }
 
-const WAYS: [(Payee, Funds); 12] = [
+const PAYMENT_METHODS: [(Payee, Funds); 12] = [
     (Payee::SaleCode, Funds::LimitInParts),
     (Payee::SaleCode, Funds::Limit),
     (Payee::WallCode, Funds::Limit),
@@ -131,8 +131,8 @@ fn outcome(mut response: Value) -> Value {
 
 #[test]
 #[ignore = "browser: needs page, netns"]
-fn the_shop_verifies_every_way_to_pay_on_every_combination_of_links() {
-    Street::play("till", |street| {
+fn shop_verifies_every_payment_method_in_every_link_state() {
+    Namespaces::run("till", |street| {
         let bank = Counter::open().unwrap();
         let village = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
         let owner = Party::join(&bank, "Owner");
@@ -178,7 +178,7 @@ fn pay_in_every_way(
     shop.connect(shop_link, village);
 
     let mut verified = Vec::new();
-    for (payee, funds) in WAYS {
+    for (payee, funds) in PAYMENT_METHODS {
         let row = format!("{payer_link:?}-{shop_link:?}-{payee:?}-{funds:?}");
         let price = if funds == Funds::LimitInParts { PRICE_IN_PARTS } else { PRICE };
         let to = match payee {
@@ -241,7 +241,7 @@ fn pay_from_limit(payer: &Phone, shop: &Phone, order: Value, row: &str) -> Value
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_receipt_proves_only_what_its_payee_was_credited() {
+fn receipt_verifies_only_for_credited_payee() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi, lata] = ["Asha", "Ravi", "Lata"].map(|name| Party::join(&bank, name));
     let paid = asha.pay(&ravi.phone.request(PRICE), "sale");
@@ -287,7 +287,7 @@ fn a_receipt_proves_only_what_its_payee_was_credited() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn the_command_line_accepts_a_receipt_once_and_only_for_its_sale() {
+fn cli_accepts_receipt_once_for_matching_sale() {
     let mut bank = Counter::open().unwrap();
     let asha = Party::join(&bank, "Asha");
     let (hundi, dir) = (Binaries::find().unwrap().hundi, bank.dir().join("laptop"));
@@ -308,7 +308,7 @@ fn the_command_line_accepts_a_receipt_once_and_only_for_its_sale() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn a_shop_files_a_sale_by_its_own_clock() {
+fn shop_timestamps_sale_with_own_clock() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     bank.close().unwrap();

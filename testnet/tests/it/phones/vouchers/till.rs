@@ -1,8 +1,8 @@
 //! Tests paying part of a sale with each kind of voucher, with the shop online, offline or at a
 //! village hub.
 
-use super::super::village::{BOXES, Street};
-use super::super::{ask, keeps_page};
+use super::super::village::{BOXES, Namespaces};
+use super::super::{request_payment, wait_until_cached};
 use super::{balance, scan};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
@@ -65,8 +65,8 @@ fn issue(bank: &Counter, kind: Kind, [maker, shop]: [&Window<'_>; 2], key: &str)
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn every_kind_pays_towards_a_sale_and_the_first_shop_at_a_box_wins() {
-    Street::play("voucher-till", |street| {
+fn vouchers_pay_sale_and_first_claim_at_hub_wins() {
+    Namespaces::run("voucher-till", |street| {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let mut home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
         let roads = [0; 2].map(|_| Road::new(bank.people().unwrap()).unwrap());
@@ -74,7 +74,7 @@ fn every_kind_pays_towards_a_sale_and_the_first_shop_at_a_box_wins() {
             let phone = driver.open_by(PHONE, road).unwrap();
             bank.invite(&phone, name).unwrap();
             bank.join(&phone, |_| ()).unwrap();
-            keeps_page(&phone);
+            wait_until_cached(&phone);
             phone
         });
         let (before, name) = (balance(&bank, "Ravi"), home.name.clone());
@@ -92,7 +92,7 @@ fn every_kind_pays_towards_a_sale_and_the_first_shop_at_a_box_wins() {
                 "box" => use_box(&shop, &roads[0]),
                 _ => {}
             }
-            ask(&shop, "250", "", &bank.dir().join("code.png"));
+            request_payment(&shop, "250", "", &bank.dir().join("code.png"));
             for (kind, button, result) in SALE {
                 let code = issue(&bank, kind, [&asha, &shop], &format!("{:032}", codes.len()));
                 scan(&shop, button, &code, result);

@@ -7,7 +7,7 @@ use tokio::task::AbortHandle;
 use tokio::time::sleep;
 
 use crate::bluez::bearer::Bearer;
-use crate::bluez::limits::LAST_VALUE;
+use crate::bluez::limits::FLUSH_DELAY;
 use crate::bluez::note::{Attempt, TaskEvent};
 use crate::bluez::owner::Owner;
 use crate::bluez::{address, server};
@@ -45,7 +45,7 @@ impl Owner {
         bearer: Bearer,
         beacon: Option<Beacon>,
     ) {
-        let connection = ConnectionId(self.number());
+        let connection = ConnectionId(self.next_id());
         // The radio never has more than `unsent_max` writes outstanding.
         let (values, to_send) = mpsc::channel(self.config.radio.unsent_max.max(1));
         let (closing, closed) = oneshot::channel();
@@ -59,7 +59,7 @@ impl Owner {
     }
 
     /// Handles a central's write to the local GATT service. The first write opens a connection.
-    pub(super) fn wrote(&mut self, address: bluer::Address, mtu: u16, bytes: Vec<u8>) {
+    pub(super) fn handle_gatt_write(&mut self, address: bluer::Address, mtu: u16, bytes: Vec<u8>) {
         let Some(station) = &self.station else { return };
         tracing::trace!(%address, mtu, bytes = bytes.len(), "written");
         let bytes_max = server::bytes_max(mtu);
@@ -84,7 +84,7 @@ impl Owner {
             }
             None => {
                 let (adapter, notes) = (station.adapter.clone(), self.notes.clone());
-                let connection = ConnectionId(self.number());
+                let connection = ConnectionId(self.next_id());
                 self.tasks.spawn(server::watch_central(adapter, address, connection, notes));
                 let carrier = Carrier::Service { bytes_max };
                 let (role, beacon) = (Role::Peripheral, None);
@@ -132,7 +132,7 @@ impl Owner {
             Carrier::Service { .. } => {
                 let notes = self.notes.clone();
                 self.tasks.spawn(async move {
-                    sleep(LAST_VALUE).await;
+                    sleep(FLUSH_DELAY).await;
                     // Sending fails only if the owner task has stopped.
                     let _ = notes.send(TaskEvent::Gone { connection }).await;
                 });
@@ -141,7 +141,7 @@ impl Owner {
     }
 
     /// Removes a closed connection, releases its device and notifies the radio.
-    pub(super) fn gone(&mut self, connection: ConnectionId) {
+    pub(super) fn handle_closed(&mut self, connection: ConnectionId) {
         if let Some(open) = self.connections.remove(&connection) {
             // After a local close, disconnect immediately. Otherwise give a remote central time to
             // disconnect by itself.

@@ -49,7 +49,7 @@ pub(crate) struct MockState {
 
 /// The mock daemon.
 pub(crate) struct Bluez {
-    pub(crate) asked: Arc<Mutex<MockState>>,
+    pub(crate) state: Arc<Mutex<MockState>>,
     connection: Arc<SyncConnection>,
     objects: Arc<Mutex<Crossroads>>,
     reader: JoinHandle<()>,
@@ -58,17 +58,17 @@ pub(crate) struct Bluez {
 /// A characteristic of a remote device.
 struct Remote {
     uuid: [u8; 16],
-    asked: Arc<Mutex<MockState>>,
+    state: Arc<Mutex<MockState>>,
 }
 
 /// A remote device.
 struct Device {
     uuids: Vec<String>,
     connected: bool,
-    asked: Arc<Mutex<MockState>>,
+    state: Arc<Mutex<MockState>>,
 }
 
-pub(crate) fn text(uuid: [u8; 16]) -> String {
+pub(crate) fn format_uuid(uuid: [u8; 16]) -> String {
     let hex: Vec<String> = uuid.iter().map(|byte| format!("{byte:02x}")).collect();
     [&hex[..4], &hex[4..6], &hex[6..8], &hex[8..10], &hex[10..]].map(|part| part.concat()).join("-")
 }
@@ -101,7 +101,7 @@ impl Bluez {
     /// Starts a daemon whose adapter is already powered on when it appears on the bus.
     pub(crate) async fn start_with_adapter() -> Self {
         let bluez = Self::unnamed();
-        bluez.asked.lock().unwrap().powered = true;
+        bluez.state.lock().unwrap().powered = true;
         bluez.plug_in();
         bluez.take_name().await;
         bluez
@@ -128,7 +128,7 @@ impl Bluez {
                 true
             }),
         );
-        Bluez { asked: Shared::default(), connection, objects, reader }
+        Bluez { state: Shared::default(), connection, objects, reader }
     }
 
     async fn take_name(&self) {
@@ -168,21 +168,27 @@ impl Bluez {
                 Ok(u8::try_from(asked.lock().unwrap().advertisements.len()).unwrap())
             });
         });
-        objects.insert(ADAPTER, &[adapter, gatt, advertising], self.asked.clone());
+        objects.insert(ADAPTER, &[adapter, gatt, advertising], self.state.clone());
     }
 
     /// Removes the adapter.
-    pub(crate) fn pull_out(&self) {
+    pub(crate) fn unplug(&self) {
         let _: Option<Shared> = self.objects.lock().unwrap().remove(&ADAPTER.into());
     }
 
     /// Sets the adapter's power state and signals the change.
     pub(crate) fn set_powered(&self, powered: bool) {
-        self.asked.lock().unwrap().powered = powered;
-        self.tell(ADAPTER, "org.bluez.Adapter1", "Powered", Box::new(powered));
+        self.state.lock().unwrap().powered = powered;
+        self.emit_property_changed(ADAPTER, "org.bluez.Adapter1", "Powered", Box::new(powered));
     }
 
-    fn tell(&self, path: &str, interface: &str, property: &str, value: Box<dyn RefArg>) {
+    fn emit_property_changed(
+        &self,
+        path: &str,
+        interface: &str,
+        property: &str,
+        value: Box<dyn RefArg>,
+    ) {
         let changed = Changed {
             interface_name: interface.to_owned(),
             changed_properties: PropMap::from([(property.to_owned(), Variant(value))]),
@@ -194,60 +200,60 @@ impl Bluez {
 
     /// Adds a device with the hundi GATT service that advertises `session` and may already be
     /// connected.
-    pub(crate) fn appear(&self, number: u8, session: [u8; 16], connected: bool) {
-        self.insert(device_path(number), vec![text(session)], connected);
+    pub(crate) fn add_device(&self, number: u8, session: [u8; 16], connected: bool) {
+        self.insert(device_path(number), vec![format_uuid(session)], connected);
     }
 
     /// Adds a device with a non-resolvable address, as a non-connectable peripheral has.
-    pub(crate) fn appear_in_passing(&self, number: u8, session: [u8; 16]) {
-        self.insert(path_of(0x3b, number), vec![text(session)], false);
+    pub(crate) fn add_non_connectable_device(&self, number: u8, session: [u8; 16]) {
+        self.insert(path_of(0x3b, number), vec![format_uuid(session)], false);
     }
 
     /// Adds a connected node for which the daemon reports discovered services instead of advertised
     /// ones.
-    pub(crate) fn appear_with_services(&self, number: u8) {
+    pub(crate) fn add_device_with_cached_services(&self, number: u8) {
         let generic_access = "00001800-0000-1000-8000-00805f9b34fb".to_owned();
-        self.insert(device_path(number), vec![generic_access, text(SERVICE)], true);
+        self.insert(device_path(number), vec![generic_access, format_uuid(SERVICE)], true);
     }
 
     fn insert(&self, path: String, uuids: Vec<String>, connected: bool) {
         let mut objects = self.objects.lock().unwrap();
         let device = objects.register("org.bluez.Device1", device);
-        let of = Device { uuids, connected, asked: self.asked.clone() };
+        let of = Device { uuids, connected, state: self.state.clone() };
         objects.insert(path.clone(), &[device], of);
         let service = objects.register("org.bluez.GattService1", |b: &mut IfaceBuilder<()>| {
-            b.property("UUID").get(|_, ()| Ok(text(SERVICE)));
+            b.property("UUID").get(|_, ()| Ok(format_uuid(SERVICE)));
             b.property("Primary").get(|_, ()| Ok(true));
         });
         objects.insert(format!("{path}/service0001"), &[service], ());
         let characteristic = objects.register("org.bluez.GattCharacteristic1", characteristic);
         for (at, uuid) in (2..).zip([WRITE, NOTIFY, INFO]) {
-            let remote = Remote { uuid, asked: self.asked.clone() };
+            let remote = Remote { uuid, state: self.state.clone() };
             objects.insert(format!("{path}/service0001/char000{at}"), &[characteristic], remote);
         }
     }
 
     /// Disconnects a device, as if it had moved out of range.
-    pub(crate) fn disappear(&self, number: u8) {
+    pub(crate) fn disconnect_device(&self, number: u8) {
         let path: dbus::Path<'static> = device_path(number).into();
         if let Some(device) = self.objects.lock().unwrap().data_mut::<Device>(&path) {
             device.connected = false;
         }
-        self.tell(&path, "org.bluez.Device1", "Connected", Box::new(false));
+        self.emit_property_changed(&path, "org.bluez.Device1", "Connected", Box::new(false));
     }
 
     /// Waits until the driver has registered its service, and returns the characteristic with this
     /// UUID.
     pub(crate) async fn characteristic(&self, uuid: [u8; 16]) -> Characteristic {
         let (program, path) = loop {
-            if let Some(known) = self.asked.lock().unwrap().applications.last() {
+            if let Some(known) = self.state.lock().unwrap().applications.last() {
                 break known.clone();
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
         };
         let proxy = self.proxy(&program, &path);
         let objects = proxy.get_managed_objects().await.unwrap();
-        let wanted = text(uuid);
+        let wanted = format_uuid(uuid);
         let is_it = |interfaces: &HashMap<String, PropMap>| {
             let characteristic = interfaces.get("org.bluez.GattCharacteristic1");
             characteristic.is_some_and(|of| of["UUID"].0.as_str() == Some(&wanted))
@@ -387,7 +393,7 @@ fn device(b: &mut IfaceBuilder<Device>) {
     b.property("ServicesResolved").get(|_, device| Ok(device.connected));
     b.method_with_cr_custom::<(), (), _, _>("Connect", (), (), |mut context, objects, ()| {
         let device: &mut Device = objects.data_mut(context.path()).unwrap();
-        let mut asked = device.asked.lock().unwrap();
+        let mut asked = device.state.lock().unwrap();
         asked.connects.push(context.path().to_string());
         if asked.connect_hangs {
             return None;
@@ -398,15 +404,15 @@ fn device(b: &mut IfaceBuilder<Device>) {
     });
     b.method("Disconnect", (), (), |_, device, ()| {
         device.connected = false;
-        device.asked.lock().unwrap().disconnects += 1;
+        device.state.lock().unwrap().disconnects += 1;
         Ok(())
     });
 }
 
 fn characteristic(b: &mut IfaceBuilder<Remote>) {
-    b.property("UUID").get(|_, remote| Ok(text(remote.uuid)));
+    b.property("UUID").get(|_, remote| Ok(format_uuid(remote.uuid)));
     b.method("ReadValue", ("options",), ("value",), |_, remote, (_,): (PropMap,)| {
-        let mut asked = remote.asked.lock().unwrap();
+        let mut asked = remote.state.lock().unwrap();
         asked.reads += 1;
         Ok((asked.info.clone(),))
     });

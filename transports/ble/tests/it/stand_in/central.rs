@@ -7,34 +7,33 @@ use hundi_transports::ble::advertisement::SERVICE;
 use hundi_transports::ble::hint::Session;
 use hundi_transports::conformance::PATIENCE;
 
-use crate::kit::{next, run_on_a_bus, until};
+use crate::kit::{next, run_on_private_bus, until};
 use crate::stand_in::bluez::{Bluez, device_path};
 
 /// Minimum interval between two connection attempts to one payee.
-const HALF_A_SECOND: Duration = Duration::from_millis(500);
+const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(500);
 
 #[test]
 #[ignore = "quick: needs dbus"]
-fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
-    let name =
-        "stand_in::central::a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time";
-    run_on_a_bus(name, async {
+fn incompatible_payee_is_retried_until_timeout() {
+    let name = "stand_in::central::incompatible_payee_is_retried_until_timeout";
+    run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         {
-            let mut asked = bluez.asked.lock().unwrap();
+            let mut asked = bluez.state.lock().unwrap();
             (asked.powered, asked.info) = (true, vec![2; 15]);
         }
         bluez.plug_in();
         let session = Session { uuid: [5; 16], key: [6; 32], psm: None };
-        bluez.appear(1, session.uuid, false);
-        bluez.appear(2, [9; 16], false);
+        bluez.add_device(1, session.uuid, false);
+        bluez.add_device(2, [9; 16], false);
         let config = Config { channels: false, ..Config::new(b"net") };
         let (handle, mut events) = start(config).unwrap();
         assert!(matches!(next(&mut events).await, Some(Event::On { .. })));
         let started = Instant::now();
         let mut given_up = 0;
         // Pay again if five seconds were too short for even one attempt.
-        while given_up == 0 || bluez.asked.lock().unwrap().connects.is_empty() {
+        while given_up == 0 || bluez.state.lock().unwrap().connects.is_empty() {
             assert!(started.elapsed() < PATIENCE, "no attempt");
             handle.pay(session, vec![16; 1_496], 5_000).await.unwrap();
             assert_eq!(next(&mut events).await, Some(Event::NoAnswer));
@@ -44,9 +43,9 @@ fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
         }
         handle.stop().await;
         assert_eq!(next(&mut events).await, None);
-        let asked = bluez.asked.lock().unwrap();
+        let asked = bluez.state.lock().unwrap();
         let attempts = asked.connects.len();
-        let most = started.elapsed().as_millis() / HALF_A_SECOND.as_millis() + 1;
+        let most = started.elapsed().as_millis() / RETRY_INTERVAL_MIN.as_millis() + 1;
         assert!(attempts as u128 <= most, "{attempts} attempts, {most} allowed");
         // The last attempt may have been cancelled before it read INFO.
         assert!(asked.reads <= attempts && asked.reads + 1 >= attempts);
@@ -57,11 +56,11 @@ fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
 
 #[test]
 #[ignore = "quick: needs dbus"]
-fn a_payee_that_is_not_seen_is_looked_for_anew_again_and_again() {
-    let name = "stand_in::central::a_payee_that_is_not_seen_is_looked_for_anew_again_and_again";
-    run_on_a_bus(name, async {
+fn payee_scan_restarts_periodically() {
+    let name = "stand_in::central::payee_scan_restarts_periodically";
+    run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
-        bluez.asked.lock().unwrap().powered = true;
+        bluez.state.lock().unwrap().powered = true;
         bluez.plug_in();
         let config = Config { channels: false, ..Config::new(b"net") };
         let (handle, mut events) = start(config).unwrap();
@@ -69,9 +68,9 @@ fn a_payee_that_is_not_seen_is_looked_for_anew_again_and_again() {
         let session = Session { uuid: [5; 16], key: [6; 32], psm: None };
         let started = Instant::now();
         handle.pay(session, vec![16; 300], PATIENCE.as_millis() as u64).await.unwrap();
-        until("it looks for the fifth time", || bluez.asked.lock().unwrap().starts >= 5).await;
+        until("it looks for the fifth time", || bluez.state.lock().unwrap().starts >= 5).await;
         // One scan starts every 1.5 s, possibly after an initial mesh scan.
-        let asked = bluez.asked.lock().unwrap();
+        let asked = bluez.state.lock().unwrap();
         let most = started.elapsed().as_millis() / 1_500 + 2;
         assert!(asked.starts as u128 <= most, "{} starts, {most} allowed", asked.starts);
         assert!(asked.discoveries.len() <= 1, "each was stopped");
@@ -80,25 +79,25 @@ fn a_payee_that_is_not_seen_is_looked_for_anew_again_and_again() {
 
 #[test]
 #[ignore = "quick: needs dbus"]
-fn only_what_advertises_and_can_be_connected_to_is_connected_to() {
-    let name = "stand_in::central::only_what_advertises_and_can_be_connected_to_is_connected_to";
-    run_on_a_bus(name, async {
+fn only_connectable_advertisers_are_dialled() {
+    let name = "stand_in::central::only_connectable_advertisers_are_dialled";
+    run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         {
-            let mut asked = bluez.asked.lock().unwrap();
+            let mut asked = bluez.state.lock().unwrap();
             (asked.powered, asked.info) = (true, vec![2; 15]);
         }
         bluez.plug_in();
         // Device 9 is connected, so BlueZ reports its cached services. Device 8 has the
         // non-connectable address of a recently disconnected peripheral. Only device 1, a node
         // without a beacon, is eligible.
-        bluez.appear_with_services(9);
-        bluez.appear_in_passing(8, SERVICE);
-        bluez.appear(1, SERVICE, false);
+        bluez.add_device_with_cached_services(9);
+        bluez.add_non_connectable_device(8, SERVICE);
+        bluez.add_device(1, SERVICE, false);
         let config = Config { channels: false, ..Config::new(b"net") };
         let (handle, mut events) = start(config).unwrap();
         assert!(matches!(next(&mut events).await, Some(Event::On { .. })));
-        let connects = || bluez.asked.lock().unwrap().connects.clone();
+        let connects = || bluez.state.lock().unwrap().connects.clone();
         // Device 1 has an unsupported INFO version, so it fails and is retried after any other
         // candidates.
         while connects().iter().filter(|path| **path == device_path(1)).count() < 2 {
@@ -112,16 +111,16 @@ fn only_what_advertises_and_can_be_connected_to_is_connected_to() {
 
 #[test]
 #[ignore = "quick: needs dbus"]
-fn a_payment_aborts_a_pending_mesh_connect() {
-    run_on_a_bus("stand_in::central::a_payment_aborts_a_pending_mesh_connect", async {
+fn payment_aborts_pending_mesh_connect() {
+    run_on_private_bus("stand_in::central::payment_aborts_pending_mesh_connect", async {
         let bluez = Bluez::start().await;
-        let asked = || bluez.asked.lock().unwrap();
+        let asked = || bluez.state.lock().unwrap();
         asked().powered = true;
         asked().connect_hangs = true;
         bluez.plug_in();
         let session = Session { uuid: [5; 16], key: [6; 32], psm: None };
-        bluez.appear(1, SERVICE, false);
-        bluez.appear(2, session.uuid, false);
+        bluez.add_device(1, SERVICE, false);
+        bluez.add_device(2, session.uuid, false);
         let (handle, _events) = start(Config { channels: false, ..Config::new(b"net") }).unwrap();
         until("the mesh attempt", || !asked().connects.is_empty()).await;
         handle.pay(session, vec![16; 300], PATIENCE.as_millis() as u64).await.unwrap();

@@ -13,7 +13,7 @@ use hundi_transports::conformance::PATIENCE;
 use hundi_transports::link::{CloseReason, LinkEvent, LinkId};
 use tokio::sync::mpsc;
 
-use crate::kit::{next, run_on_a_bus, until, wait_for};
+use crate::kit::{next, run_on_private_bus, until, wait_for};
 use crate::stand_in::bluez::{Bluez, Characteristic};
 
 /// A simulated central: a sans-IO link whose fragments pass through the mock daemon.
@@ -43,7 +43,7 @@ impl Centrals {
 
     /// Exchanges fragments until a central's link emits an event. Returns that central's number and
     /// the event.
-    async fn until_said(&mut self) -> (u8, Said) {
+    async fn next_link_event(&mut self) -> (u8, Said) {
         loop {
             let now_ms = self.now_ms();
             for central in &mut self.centrals {
@@ -77,17 +77,17 @@ async fn up(events: &mut Events) -> LinkId {
 
 #[test]
 #[ignore = "quick: needs dbus"]
-fn strangers_and_a_payer_share_one_service() {
-    run_on_a_bus("stand_in::peripheral::strangers_and_a_payer_share_one_service", async {
+fn mesh_peers_and_payer_share_gatt_service() {
+    run_on_private_bus("stand_in::peripheral::mesh_peers_and_payer_share_gatt_service", async {
         let bluez = Bluez::start().await;
-        bluez.asked.lock().unwrap().powered = true;
+        bluez.state.lock().unwrap().powered = true;
         bluez.plug_in();
         let config = Config { channels: false, ..Config::new(b"net") };
         let (handle, mut events) = start(config).unwrap();
         assert!(matches!(next(&mut events).await, Some(Event::On { .. })));
         handle.hold([9; 32]).await.unwrap();
         for number in [1, 2, 3] {
-            bluez.appear(number, [0x77; 16], true);
+            bluez.add_device(number, [0x77; 16], true);
         }
         let notify = bluez.characteristic(NOTIFY).await;
         let (_matching, notified) = bluez.notifications(&notify).await;
@@ -105,7 +105,7 @@ fn strangers_and_a_payer_share_one_service() {
         centrals.add(2, Callee::Stranger);
         let mut greetings = Vec::new();
         while greetings.len() < 2 {
-            let (_, Said::Up { greeting, .. }) = centrals.until_said().await else { panic!() };
+            let (_, Said::Up { greeting, .. }) = centrals.next_link_event().await else { panic!() };
             greetings.push(greeting);
         }
         assert_eq!(greetings, [Some(beacon.id); 2]);
@@ -128,7 +128,7 @@ fn strangers_and_a_payer_share_one_service() {
         };
         let hear = async {
             for _ in 0..2 {
-                let (number, said) = centrals.until_said().await;
+                let (number, said) = centrals.next_link_event().await;
                 assert_eq!(said, Said::Message(vec![number + 100; 2_000]));
             }
         };
@@ -138,9 +138,9 @@ fn strangers_and_a_payer_share_one_service() {
         let now_ms = centrals.now_ms();
         let at = centrals.centrals.iter().position(|central| central.number == 1).unwrap();
         centrals.centrals[at].link.close(now_ms);
-        let (number, said) = centrals.until_said().await;
+        let (number, said) = centrals.next_link_event().await;
         assert_eq!((number, said), (1, Said::Down(CloseReason::ClosedHere)));
-        bluez.disappear(2);
+        bluez.disconnect_device(2);
         centrals.centrals.clear();
         let mut downs = Vec::new();
         while downs.len() < 2 {
@@ -168,8 +168,8 @@ fn strangers_and_a_payer_share_one_service() {
             handle.send(link, vec![17; 243]).await.unwrap();
         };
         let answer = async {
-            assert!(matches!(centrals.until_said().await, (3, Said::Up { .. })));
-            assert_eq!(centrals.until_said().await, (3, Said::Message(vec![17; 243])));
+            assert!(matches!(centrals.next_link_event().await, (3, Said::Up { .. })));
+            assert_eq!(centrals.next_link_event().await, (3, Said::Message(vec![17; 243])));
         };
         tokio::join!(pay, answer);
         let value = bluez.characteristic(INFO).await.read(3).await;
@@ -183,11 +183,11 @@ fn strangers_and_a_payer_share_one_service() {
 /// number.
 #[test]
 #[ignore = "quick: needs dbus"]
-fn one_advertisement_goes_before_the_next_one_comes() {
-    let name = "stand_in::peripheral::one_advertisement_goes_before_the_next_one_comes";
-    run_on_a_bus(name, async {
+fn old_advertisement_is_unregistered_before_next() {
+    let name = "stand_in::peripheral::old_advertisement_is_unregistered_before_next";
+    run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
-        bluez.asked.lock().unwrap().powered = true;
+        bluez.state.lock().unwrap().powered = true;
         bluez.plug_in();
         let config = Config { channels: false, ..Config::new(b"net") };
         let (handle, mut events) = start(config).unwrap();
@@ -203,25 +203,25 @@ fn one_advertisement_goes_before_the_next_one_comes() {
             let before = core::mem::take(&mut shown);
             while shown.is_empty() || shown == before {
                 tokio::time::sleep(Duration::from_millis(1)).await;
-                let asked = bluez.asked.lock().unwrap();
+                let asked = bluez.state.lock().unwrap();
                 shown = asked.advertisements.first().map(|of| of.1.clone()).unwrap_or_default();
             }
         }
         handle.stop().await;
         assert_eq!(next(&mut events).await, None);
-        assert_eq!(bluez.asked.lock().unwrap().advertisements_max, 1);
+        assert_eq!(bluez.state.lock().unwrap().advertisements_max, 1);
     });
 }
 
 /// BlueZ leaks one of its five slots if an advertisement's owner exits during registration.
 #[test]
 #[ignore = "quick: needs dbus"]
-fn who_stops_while_it_is_put_on_the_air_waits_and_takes_it_back() {
-    let name = "stand_in::peripheral::who_stops_while_it_is_put_on_the_air_waits_and_takes_it_back";
-    run_on_a_bus(name, async {
+fn stop_during_registration_unregisters_advertisement() {
+    let name = "stand_in::peripheral::stop_during_registration_unregisters_advertisement";
+    run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
-        bluez.asked.lock().unwrap().powered = true;
-        bluez.asked.lock().unwrap().registering = Duration::from_millis(300);
+        bluez.state.lock().unwrap().powered = true;
+        bluez.state.lock().unwrap().registering = Duration::from_millis(300);
         bluez.plug_in();
         let config = Config { channels: false, ..Config::new(b"net") };
         let (handle, mut events) = start(config).unwrap();
@@ -229,7 +229,7 @@ fn who_stops_while_it_is_put_on_the_air_waits_and_takes_it_back() {
         handle.stop().await;
         assert_eq!(next(&mut events).await, None);
         until("it was put on the air and taken back", || {
-            let asked = bluez.asked.lock().unwrap();
+            let asked = bluez.state.lock().unwrap();
             asked.advertisements_max == 1 && asked.advertisements.is_empty()
         })
         .await;
