@@ -35,11 +35,11 @@
 
 extern crate alloc;
 
-pub mod ask;
 pub mod bank_receipt;
 pub mod body;
 pub mod codec;
-pub mod found;
+pub mod device_request;
+pub mod hash_map;
 pub mod id;
 pub mod join;
 pub mod limits;
@@ -56,3 +56,9 @@ pub mod sync;
 pub mod trust;
 pub mod verdict;
 pub mod voucher;
+
+#[doc(hidden)]
+pub use self::device_request as ask;
+
+#[doc(hidden)]
+pub use self::hash_map as found;

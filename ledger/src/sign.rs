@@ -5,7 +5,7 @@
 //! signature that passes a bank's batch verification but fails on a phone. At enrolment,
 //! [`check_key`] rejects ambiguous keys: small order, torsion or non-canonical encoding.
 
-use crate::found::DeterministicMap;
+use crate::hash_map::DeterministicMap;
 use crate::id::{Hash, PublicKey, Signature};
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;

@@ -15,18 +15,18 @@
 //! `outbound` builds outgoing ones.
 
 mod alerts;
+mod entry_limiter;
 mod field;
-mod guard;
 mod have;
 mod head;
-mod hear;
+mod inbound;
 mod keys;
 mod memory;
 mod message;
 mod offer;
+mod outbound;
 mod range;
 mod sketch;
-mod speak;
 mod streams;
 mod symbols;
 mod terms;
@@ -40,7 +40,7 @@ use crate::replica::{Key, Replica, Shelf};
 use alerts::PendingAlerts;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use guard::EntryLimiter;
+use entry_limiter::EntryLimiter;
 use have::{QueuedItem, SentVector};
 use keys::Keys;
 use message::{FLAG_ALERTS, Message, OPEN_FORCE, PER_MESSAGE_MAX, SaltedDigests, Stream, Turn};

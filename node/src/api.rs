@@ -2,31 +2,31 @@
 //! token that only the owner of the data directory can read.
 
 mod bank;
-pub mod described;
 mod embedded;
 pub mod guard;
 mod mesh;
 pub mod object;
+pub mod openapi;
 pub mod page;
+pub mod pagination;
 mod wallet;
-pub mod window;
 
 pub use embedded::Embedded;
 
 use crate::bank::{BankLink, RelayedProblem};
 use crate::daemon::{Daemon, Stopped};
-use crate::near::{self, BoxName};
+use crate::phone_listener::{self, BoxName};
 use crate::serve;
 use axum::extract::{FromRequest, Request, State};
 use axum::http::{StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
-use described::Routes;
 use hundi_api::Problem;
 use hundi_ledger::id::{AuthorId, NetworkId, SealingKey};
 use hundi_service::{Refusal, codes, routes};
 use object::Object;
+use openapi::Routes;
 use serde::de::DeserializeOwned;
 use std::future::pending;
 use std::net::SocketAddr;
@@ -84,7 +84,8 @@ impl Identity {
     /// Returns the names by which phones can reach this village hub, given the node's listen
     /// addresses. Empty if the device is not a hub.
     fn box_names(&self, listens: &[SocketAddr]) -> Vec<BoxName> {
-        let hosts = self.near.into_iter().flat_map(|near| near::hosts(near, listens));
+        let hosts =
+            self.near.into_iter().flat_map(|near| phone_listener::hosts(phone_listener, listens));
         hosts.filter_map(|host| BoxName::new(&host.to_string(), &self.author).ok()).collect()
     }
 }
@@ -256,3 +257,9 @@ impl IntoResponse for ApiError {
         response
     }
 }
+
+#[doc(hidden)]
+pub use self::openapi as described;
+
+#[doc(hidden)]
+pub use self::pagination as window;

@@ -22,7 +22,7 @@ use hundi_api::Problem;
 use hundi_api::mesh::{DataPlanChange, DataUse};
 use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
-use hundi_service::near::BoxName;
+use hundi_service::village_box::BoxName;
 use hundi_service::{Refusal, enrolment, vouchers, wallet};
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -9,7 +9,7 @@ mod page;
 mod receipt;
 mod run;
 mod setup;
-mod village;
+mod village_box;
 mod wallet;
 
 use clap::{Parser, Subcommand};
@@ -148,7 +148,7 @@ enum Command {
     /// Show village box status, or create its setup poster.
     ///
     /// A box relays payments between phones on a local Wi-Fi network. Start one with `run --near`.
-    Box(village::BoxArgs),
+    Box(village_box::BoxArgs),
     /// Show or limit the use of mobile data.
     ///
     /// Your own payments always go to the bank. On a metered network, other people's share a daily
@@ -223,7 +223,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Limit { amount } => limit::limit(client, amount.as_deref()),
         Command::History => wallet::history(client),
         Command::Page { no_browser } => page::page(client, !no_browser),
-        Command::Box(args) => village::execute(client, &args),
+        Command::Box(args) => village_box::execute(client, &args),
         Command::Data(args) => data::execute(client, &args),
         Command::Peers => mesh::peers(client),
         Command::Status => mesh::status(client),

@@ -11,7 +11,7 @@ mod driver;
 mod gossip;
 mod links;
 mod persist;
-mod shelf;
+mod storage_adapter;
 mod uplinks;
 
 use crate::store::{CommitError, IndexState, OpenError, ReadError, Store, StoreOptions};
@@ -44,7 +44,7 @@ use tokio::task::JoinHandle;
 pub use bluetooth::{Adapter, Bluetooth, Invitation, NoBluetooth, SEARCH_S};
 pub use clock::Clock;
 pub use links::Peer;
-pub use shelf::{Overlay, open_engine};
+pub use storage_adapter::{Overlay, open_engine};
 pub(crate) use uplinks::{Remote, Uplinks};
 
 /// Capacity of the queue of requests to the daemon's task.
@@ -200,7 +200,13 @@ impl Daemon {
         let rebuilt = matches!(report.index, IndexState::Rebuilt { .. });
         let sound = !rebuilt && report.damage.is_empty();
         let links = u32::try_from(config.engine.links + SPARE_LINKS).unwrap_or(u32::MAX);
-        let engine = shelf::open_engine(config.engine, config.network, config.keys, &store, sound)?;
+        let engine = storage_adapter::open_engine(
+            config.engine,
+            config.network,
+            config.keys,
+            &store,
+            sound,
+        )?;
         let is_box = engine.is_box();
         let tag = &network_id.to_string()[..16];
         let mut transport = libp2p::Config::new(tag, config.listen);

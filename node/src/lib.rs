@@ -18,9 +18,9 @@ pub mod disk;
 pub mod help;
 pub mod home;
 pub mod manual;
-pub mod near;
 pub mod pages;
-pub mod paper;
+pub mod phone_listener;
+pub mod printable;
 pub mod qr;
 pub mod runtime;
 pub mod serve;
@@ -36,3 +36,9 @@ pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};
 /// Re-exports of the multi-part QR code format and the export file container.
 pub use hundi_transports::{code, container};
+
+#[doc(hidden)]
+pub use self::phone_listener as near;
+
+#[doc(hidden)]
+pub use self::printable as paper;

@@ -11,13 +11,12 @@
 
 pub mod bound;
 pub mod contact;
-pub mod counter;
 pub mod couriers;
 pub mod crowd;
+pub mod customer_api;
 pub mod difference;
 pub mod disk;
 pub mod drawing;
-mod facts;
 pub mod figures;
 pub mod group;
 pub mod growth;
@@ -27,20 +26,21 @@ pub mod mesh;
 pub mod phone;
 pub mod plot;
 pub mod releases;
+mod report;
 pub mod scale;
 pub mod sets;
 pub mod settle;
+pub mod short_contacts;
 pub mod signer;
 pub mod spread;
 pub mod village;
-pub mod walk;
 pub mod world;
 
 use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use facts::Results;
+use report::Results;
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -97,10 +97,10 @@ pub fn run(options: &Options) -> Result<Report> {
         sets::run(options, &mut facts, &progress)?;
     }
     if options.cases.contains(&Case::Villages) {
-        walk::villages(options, &mut facts, &progress)?;
+        short_contacts::villages(options, &mut facts, &progress)?;
     }
     if options.cases.contains(&Case::Contacts) {
-        walk::contacts(options, &mut facts, &progress)?;
+        short_contacts::contacts(options, &mut facts, &progress)?;
     }
     if options.cases.contains(&Case::Growth) {
         growth::run(options, &mut facts, &progress)?;
@@ -110,3 +110,9 @@ pub fn run(options: &Options) -> Result<Report> {
     }
     Ok(facts.report(progress.elapsed_ms()))
 }
+
+#[doc(hidden)]
+pub use self::customer_api as counter;
+
+#[doc(hidden)]
+pub use self::short_contacts as walk;

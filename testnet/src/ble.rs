@@ -4,9 +4,9 @@
 //! ([`inside`]) and prints each result.
 
 pub mod cost;
-mod facts;
 pub mod inside;
 mod pack;
+mod report;
 
 use crate::town::paths::Binaries;
 use crate::town::process::check_interrupted;
@@ -14,7 +14,7 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use facts::{Results, ScenarioResult};
+use report::{Results, ScenarioResult};
 use std::io::{BufRead, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -3,6 +3,12 @@
 
 pub mod browser;
 pub mod camera;
-pub mod counter;
-pub mod road;
+pub mod tcp_proxy;
+pub mod test_bank;
 pub mod village;
+
+#[doc(hidden)]
+pub use self::test_bank as counter;
+
+#[doc(hidden)]
+pub use self::tcp_proxy as road;

@@ -17,7 +17,7 @@ pub mod heap;
 pub mod sim;
 pub mod sync_peer;
 
-pub use hundi_town::{demo, page, table, town};
+pub use hundi_town::{demo, page, playground, town};
 
 // Aliases for backward compatibility.
 #[doc(hidden)]

@@ -150,7 +150,7 @@ enum Bench {
     /// minutes.
     Settle(SettleArgs),
     /// Measure payment throughput of the customer API.
-    Counter(bench::counter::CounterArgs),
+    Counter(bench::customer_api::CounterArgs),
     /// Compare payment throughput with another gateway, followers and a mirror.
     Http(bench::http::HttpArgs),
     /// Compare gateway costs at 100,000 and 1,000,000 customers.
@@ -277,7 +277,7 @@ fn main() -> ExitCode {
         Command::Bench { bench: Bench::Http(args) } => finish(args.json, bench::http::run(&args)),
         Command::Bench { bench: Bench::Scale(args) } => finish(args.json, bench::scale::run(&args)),
         Command::Bench { bench: Bench::Counter(args) } => {
-            finish(args.json, bench::counter::run(&args))
+            finish(args.json, bench::customer_api::run(&args))
         }
         Command::Bench { bench: Bench::Phone(args) } => finish(args.json, bench::phone::run()),
         Command::Ble(options) => finish(options.json, ble::run(&options)),

@@ -22,11 +22,11 @@ pub mod hint;
 pub mod info;
 pub mod limits;
 pub mod link;
+#[cfg(test)]
+mod lossy_channel;
 pub mod pipe;
 pub mod radio;
 mod receiver;
-#[cfg(test)]
-mod rig;
 pub mod scan;
 mod sender;
 

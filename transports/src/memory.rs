@@ -18,13 +18,13 @@ use crate::limits::{
 use crate::link::{CloseReason, LinkEvent, LinkId, LinkInfo, SendError, check_message};
 use crate::signal::{self, Farewell, Signal};
 
-mod dice;
 #[cfg(feature = "drivers")]
 pub mod driver;
 mod end;
+mod rng;
 
-use dice::SeededRng;
 use end::{End, ReceiveEvent};
+use rng::SeededRng;
 
 /// Identifier of a node in a [`Network`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -2,7 +2,7 @@
 //! again from the same two keys.
 
 use super::{SealError, Sealer, Shared};
-use crate::found::DeterministicMap;
+use crate::hash_map::DeterministicMap;
 use crate::id::SealingKey;
 use alloc::boxed::Box;
 

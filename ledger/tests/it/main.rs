@@ -2,8 +2,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod adversary;
-mod carried;
-mod contacts;
+mod cache;
 mod documents;
 mod evict;
 mod generate;
@@ -16,6 +15,7 @@ mod sealing;
 mod sessions;
 mod signatures;
 mod sync;
+mod sync_limits;
 mod vectors;
 mod verdict;
 mod world;

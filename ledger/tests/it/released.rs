@@ -9,7 +9,7 @@
 mod names {
     use hundi_ledger::body::{GrantRequest, Payment, Place, Plaintext, Refund};
     use hundi_ledger::codec::{DecodeError, List, Text, TextError, TooMany, decode, encode};
-    use hundi_ledger::found::DeterministicMap;
+    use hundi_ledger::hash_map::DeterministicMap;
     use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId, ParseIdError, PublicKey, RequestId, SealingKey, Serial, Signature};
     use hundi_ledger::limits::{
         BANKS_MAX, BODY_BYTES_MAX, BRANCHES_MAX, CACHE_ENTRIES_PER_AUTHOR_MAX, CACHE_RECEIPTS_PER_SIGNER_MAX,

@@ -1,7 +1,7 @@
 //! Tests of scoped replicas: small devices that replicate only a range of authors, and still sync
 //! with other nodes.
 
-use crate::contacts::{configs, run_session, sync_pair};
+use crate::sync_limits::{configs, run_session, sync_pair};
 use crate::world::{
     A, Node, Writer, author, certificate, checkpoint_with, freeze_with, grant, network, proof,
 };

@@ -15,9 +15,9 @@ mod sessions;
 pub(crate) mod symbols;
 pub(crate) mod world;
 
-use hundi_ledger::ask::DeviceRequest;
 use hundi_ledger::body::Plaintext;
 use hundi_ledger::codec::{self, DecodeError};
+use hundi_ledger::device_request::DeviceRequest;
 use hundi_ledger::id::{Hash, NetworkId, PublicKey, SealingKey, Signature};
 use hundi_ledger::join::JoiningDevice;
 use hundi_ledger::limits::CLEARED_AT_ONCE_MAX;

@@ -12,7 +12,7 @@ use hundi_android::App;
 use hundi_ledger::seal::SealingSecret;
 use hundi_node::daemon::{Config, Daemon};
 use hundi_node::engine::ask::Publish;
-use hundi_node::near::PhoneListener;
+use hundi_node::phone_listener::PhoneListener;
 use hundi_people::{Issuer, Person, START};
 use hundi_service::enrolment::Invitation;
 use serde_json::{Value, json};

@@ -9,7 +9,7 @@ use crate::platform::Facts;
 use crate::schedule::Schedule;
 use crate::{background, page_store, rounds, self_test};
 use hundi_api::Problem;
-use hundi_api::people::Phone;
+use hundi_api::phone_wallet::Phone;
 use hundi_node::bank::RelayedProblem;
 use hundi_node::bank::{BankClient, Dialer};
 use hundi_node::daemon::{Adapter, Clock};

@@ -2,8 +2,8 @@
 //! translations.
 
 use crate::schedule::Carry;
-use hundi_api::counter::Requests;
-use hundi_api::people::Account;
+use hundi_api::customer::Requests;
+use hundi_api::phone_wallet::Account;
 use hundi_api::wallet::{History, Payment};
 use hundi_node::home::replace_private;
 use hundi_node::pages::{WALLET, Words};

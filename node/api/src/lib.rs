@@ -10,10 +10,10 @@
 extern crate alloc;
 
 pub mod codes;
-pub mod counter;
+pub mod customer;
 pub mod mesh;
 pub mod page;
-pub mod people;
+pub mod phone_wallet;
 pub mod routing;
 pub mod wallet;
 
@@ -51,3 +51,9 @@ pub struct Problem {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Done {}
+
+#[doc(hidden)]
+pub use self::customer as counter;
+
+#[doc(hidden)]
+pub use self::phone_wallet as people;

@@ -6,7 +6,7 @@
 
 use crate::log::LogError;
 use hundi_api::Problem;
-use hundi_api::people::Bank;
+use hundi_api::phone_wallet::Bank;
 use hundi_service::Refusal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

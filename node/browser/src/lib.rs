@@ -8,9 +8,9 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod call;
+mod device_state;
 pub mod exports;
 pub mod log;
-mod member;
+mod memory_store;
 pub mod phone;
 mod routes;
-mod shelf;

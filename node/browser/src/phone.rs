@@ -2,16 +2,16 @@
 //! and returns the writes to persist.
 
 use crate::call::{Call, CallKind, Reply, Write as Piece};
+use crate::device_state::{CallContext, DeviceState, Identity, StoreWriter};
 use crate::log::{self, Contents, LogError};
-use crate::member::{CallContext, DeviceState, Identity, StoreWriter};
+use crate::memory_store::Store;
 use crate::routes::{Device, json_response};
-use crate::shelf::Store;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::HEXLOWER_PERMISSIVE;
-use hundi_api::people::{Bank, Join, Phone as Shown, SignedQuery};
+use hundi_api::phone_wallet::{Bank, Join, Phone as Shown, SignedQuery};
 use hundi_engine::Write;
 use hundi_service::enrolment::{self, Enrolment};
-use hundi_service::near::BoxName;
+use hundi_service::village_box::BoxName;
 use hundi_service::{Refusal, codes, online, vouchers};
 use serde_json::Value;
 

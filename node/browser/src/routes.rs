@@ -1,12 +1,12 @@
 //! Wallet API dispatch in the browser, using the route table shared with the daemon.
 
 use crate::call::Reply;
-use crate::member::{CallContext, DeviceState, StoreWriter};
+use crate::device_state::{CallContext, DeviceState, StoreWriter};
 use hundi_api::Typed;
 use hundi_api::codes::Code;
 use hundi_api::wallet::Request;
-use hundi_service::near::BoxName;
 use hundi_service::routes::{self, DeviceView, Driver, DriverRoute, QueryHandler, named};
+use hundi_service::village_box::BoxName;
 use hundi_service::wallet::{self, Order};
 use hundi_service::{Refusal, codes};
 use serde::Serialize;

@@ -5,28 +5,28 @@
 //! and `links` (peers). Each component can read the replica but mutates only itself. The engine
 //! routes messages between them.
 
+mod box_messages;
 mod cleanup;
 mod control;
-mod errands;
-mod hear;
-mod shown;
-mod take;
-mod village;
+mod inbound;
+mod ingest;
+mod query;
+mod wallet_effects;
 
-pub use shown::Status;
+pub use query::Status;
 
 use crate::ask;
-use crate::caps::CapCounters;
 use crate::config::Config;
 use crate::error::LoadError;
 use crate::input::{Command, Input, Source};
+use crate::limit_counters::CapCounters;
 use crate::limits::PUBLISH_ITEMS_MAX;
 use crate::links::Links;
+use crate::mailbox::Mailbox;
 use crate::mesh_state::MeshState;
 use crate::message::TAG_OFFER;
 use crate::outbox::Outbox;
 use crate::output::{Acceptance, Answer, Output, Outputs, Published};
-use crate::post::Mailbox;
 use crate::relay::Relay;
 use crate::retention::Retention;
 use crate::step::{Step, StoreOverlay};

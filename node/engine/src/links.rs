@@ -5,39 +5,39 @@
 
 mod access;
 mod boundary;
-mod budget;
-mod carrier;
-mod crowd;
+mod box_links;
+mod data_budget;
+mod eviction;
+mod fan_out;
 mod gateways;
 mod link;
-mod news;
+mod notifications;
 mod peer;
-mod places;
 mod push;
+mod rate_limits;
 mod restore;
 mod session;
 mod undelivered;
 mod uplink;
-mod village;
 
 pub(crate) use access::{entitles, newer_grants};
-pub(crate) use carrier::Usage;
+pub(crate) use data_budget::Usage;
 pub(crate) use link::Link;
 pub use peer::Peer;
 pub(crate) use push::alert_grant;
 
-use crate::caps::Cap;
 use crate::config::Config;
 use crate::control::{FullSync, LinkRole};
 use crate::input::{LinkId, LinkKind};
+use crate::key_proof;
+use crate::limit_counters::Cap;
 use crate::limits::{CROWD_MAX, LINKS_MAX};
 use crate::message::{KeyProof, Message, PaymentAck, Reply, TAG_SYNC_LAST};
 use crate::output::{CloseReason, Event, Output, Payload, Published};
-use crate::prove;
 use crate::step::Step;
 use alloc::vec::Vec;
-use carrier::Carrier;
-use crowd::LinkTable;
+use data_budget::Carrier;
+use fan_out::LinkTable;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::replica::Replica;
@@ -264,7 +264,7 @@ impl Links {
         let Some(link) = self.links.get(&id) else { return true };
         let KeyProof { author, signature } = prove;
         let theirs = !link.initiator;
-        if !prove::is_valid(&self.network, &link.handshake_hash, theirs, &author, &signature) {
+        if !key_proof::is_valid(&self.network, &link.handshake_hash, theirs, &author, &signature) {
             return false;
         }
         // Remove the link before changing its key, because the crowd indexes links by the key that

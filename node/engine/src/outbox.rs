@@ -5,9 +5,9 @@
 //! simply stay undecided until processed. The *cursor* records how far the bank's records have been
 //! published. Without a cursor, the gateway compares everything.
 
-use crate::caps::Cap;
 use crate::error::LoadError;
 use crate::input::Source;
+use crate::limit_counters::Cap;
 use crate::limits::OUTBOX_ITEMS_MAX;
 use crate::step::{Step, take_rows};
 use alloc::collections::BTreeMap;

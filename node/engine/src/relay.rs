@@ -5,7 +5,7 @@
 //! them of new items.
 
 mod fault;
-mod foresee;
+mod prefetch;
 mod summary;
 
 pub(crate) use fault::Faults;

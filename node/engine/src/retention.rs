@@ -6,8 +6,8 @@
 //! village node sweeps only when a checkpoint arrives, so a receipt survives until two contacts
 //! with the bank, however far apart.
 
-use crate::caps::Cap;
 use crate::error::LoadError;
+use crate::limit_counters::Cap;
 use crate::limits::{
     GATEWAY_RECEIPTS_KEPT_S, RETENTION_PAGE_AUTHORS, TOMBSTONE_KEPT_S, TOMBSTONES_MAX,
     VILLAGE_KEPT_S,

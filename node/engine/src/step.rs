@@ -3,9 +3,9 @@
 //! At the end of the call the writes become one atomic batch. Outputs wait for that batch, or for
 //! the previous one if nothing was written, so the engine never reveals state that is not durable.
 
-use crate::caps::Cap;
 use crate::error::LoadError;
 use crate::input::LinkId;
+use crate::limit_counters::Cap;
 use crate::output::{Answer, Event, Output, Payload, Write};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

@@ -10,18 +10,18 @@
 //! wallet reads the replica but mutates only itself, and queues effects on other components for the
 //! engine to execute.
 
-mod answer;
-mod bring;
+mod box_messages;
+mod clone_detection;
 mod decided;
-mod errand;
+mod effect;
 mod evidence;
-mod held;
-mod judge;
 mod load;
+mod lookup;
 mod names;
 mod offer;
 mod parts;
 mod pay;
+mod propagation;
 mod query;
 mod recall;
 mod receive;
@@ -29,22 +29,22 @@ mod record;
 mod refund;
 mod renew;
 mod request;
+mod responses;
 mod sign;
-mod stop;
 mod update;
-mod village;
+mod validation;
 
 pub use crate::error::{PayError, RefundError, RequestError, SignError, WalletUnavailable};
 pub use crate::payment::{PaymentState, Purpose};
-pub(crate) use errand::WalletEffect;
+pub(crate) use effect::WalletEffect;
 pub(crate) use names::named_grant;
 pub use query::{Balance, GrantView, PaymentAssurance, PaymentView};
 pub(crate) use receive::EntryRelevance;
 
 use crate::input::LinkId;
+use crate::key_proof;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::message::KeyProof;
-use crate::prove;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use hundi_ledger::body::Plaintext;
@@ -185,7 +185,7 @@ impl Wallet {
             return None;
         }
         let Keys { author, signing, .. } = &self.keys;
-        let signature = prove::sign(&self.network, handshake_hash, initiator, author, signing);
+        let signature = key_proof::sign(&self.network, handshake_hash, initiator, author, signing);
         Some(KeyProof { author: *author, signature })
     }
 

@@ -2,7 +2,7 @@
 //! two devices.
 
 use crate::Refusal;
-use crate::parts::merge_parts;
+use crate::multi_part::merge_parts;
 use crate::wallet::parse_id;
 use hundi_api::codes::{Codes, ScanProgress};
 use hundi_engine::Engine;

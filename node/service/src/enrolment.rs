@@ -4,9 +4,9 @@
 use crate::Refusal;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::{BASE32_NOPAD, HEXLOWER_PERMISSIVE};
-use hundi_api::people::{Bank, Join, Phone, SignedQuery};
+use hundi_api::phone_wallet::{Bank, Join, Phone, SignedQuery};
 use hundi_engine::{Engine, Keys};
-use hundi_ledger::ask::DeviceRequest;
+use hundi_ledger::device_request::DeviceRequest;
 use hundi_ledger::id::{BankNumber, NetworkId};
 use hundi_ledger::join::{INVITATION_BYTES, JoiningDevice};
 use hundi_ledger::record::network::Network;

@@ -12,15 +12,15 @@ pub mod duration;
 pub mod enrolment;
 pub mod link;
 pub mod money;
-pub mod near;
+mod multi_part;
 pub mod online;
 pub mod origin;
-mod parts;
 pub mod pasted;
+mod payment_route;
 mod reason;
 mod receipts;
 pub mod routes;
-mod routing;
+pub mod village_box;
 pub mod vouchers;
 pub mod wallet;
 
@@ -71,3 +71,6 @@ impl Refusal {
         Self { code, ..self }
     }
 }
+
+#[doc(hidden)]
+pub use self::village_box as near;

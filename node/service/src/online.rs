@@ -2,7 +2,7 @@
 //! requests for the bank's public listener. The caller sends them.
 
 use crate::Refusal;
-use hundi_api::people::SignedQuery;
+use hundi_api::phone_wallet::SignedQuery;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Wallet API route table. A route added here is served by both the daemon and the browser wallet.
 
 use crate::wallet::Order;
-use crate::{Refusal, codes, receipts, routing, wallet};
+use crate::{Refusal, codes, payment_route, receipts, wallet};
 use hundi_api::Typed;
 use hundi_api::codes::Code;
 use hundi_engine::Engine;
@@ -84,7 +84,7 @@ pub fn all<D: Driver>(driver: D) -> D {
             wallet::name_request(it.engine, it.shelf, link)
         })
         .find("/v1/requests/route", "Choose how to pay a request", |it, query| {
-            routing::route(it, &query)
+            payment_route::route(it, &query)
         })
         .change("/v1/requests/withdraw", "Cancel an unpaid request", |_, request| {
             wallet::withdraw(&request)

@@ -2,10 +2,10 @@
 
 use crate::Refusal;
 use crate::money::in_major_units;
-use crate::near::BoxName;
-use crate::parts::merge_parts;
+use crate::multi_part::merge_parts;
 use crate::pasted;
 use crate::reason::{pay_error_code, pay_error_message, reason, request_error_code};
+use crate::village_box::BoxName;
 use data_encoding::HEXLOWER;
 use hundi_api::mesh::Alerts;
 use hundi_api::wallet::{

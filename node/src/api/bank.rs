@@ -1,6 +1,6 @@
 //! Wallet page routes that require a device to have joined a bank. [`crate::bank`] implements them.
 
-use super::described::Routes;
+use super::openapi::Routes;
 use super::{ApiError, ApiState, App, Body};
 use crate::bank::BankLink;
 use axum::Json;

@@ -1,6 +1,6 @@
 //! Mesh endpoints: node status, peers, export and import.
 
-use super::described::File;
+use super::openapi::File;
 use super::{ApiError, ApiState, App, Body};
 use crate::daemon::Adapter;
 use axum::Json;

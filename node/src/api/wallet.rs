@@ -1,11 +1,11 @@
 //! Wallet endpoints: the daemon's implementation of [`hundi_service::routes`], including payee
 //! discovery.
 
-use super::described::Routes;
-use super::window::Pagination;
+use super::openapi::Routes;
+use super::pagination::Pagination;
 use super::{ApiError, ApiState, App, Body};
 use crate::daemon::{Daemon, NoBluetooth, SEARCH_S};
-use crate::near::BoxName;
+use crate::phone_listener::BoxName;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};

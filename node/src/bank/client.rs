@@ -9,7 +9,7 @@ use axum::http::{Request, StatusCode, Uri, header};
 use futures::future::BoxFuture;
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_api::Problem;
-use hundi_api::people::Bank;
+use hundi_api::phone_wallet::Bank;
 use hundi_service::Refusal;
 use hundi_service::online::BankRequest;
 use hundi_transport_websocket::SOCKET_BYTES_MAX;

@@ -8,7 +8,7 @@ use super::time_jumps::Setting;
 use crate::daemon::Clock;
 use crate::home::{Home, HomeError};
 use hundi_api::Problem;
-use hundi_api::people::{Joined, SignedQuery};
+use hundi_api::phone_wallet::{Joined, SignedQuery};
 use hundi_engine::Keys;
 use hundi_ledger::id::NetworkId;
 use hundi_service::Refusal;

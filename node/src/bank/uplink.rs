@@ -6,7 +6,7 @@ use super::{BankClient, Membership};
 use crate::daemon::{Daemon, Remote};
 use futures::StreamExt;
 use futures::future::OptionFuture;
-use hundi_service::near;
+use hundi_service::village_box;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -74,7 +74,9 @@ async fn run(
 ) {
     let client = match &remote {
         Remote::Bank => membership.client.clone(),
-        Remote::Box(name) => BankClient::new(format!("http://{}:{}", name.host(), near::PORT)),
+        Remote::Box(name) => {
+            BankClient::new(format!("http://{}:{}", name.host(), village_box::PORT))
+        }
     };
     let (mut retry, mut last_failure) = (RETRY_MIN, String::new());
     // Only the bank link follows the data-saving schedule; a hub is on the free local network.

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, anyhow};
 use hundi_api::Problem;
-use hundi_api::people::{Account, Bank, Line};
+use hundi_api::phone_wallet::{Account, Bank, Line};
 use hundi_node::bank::Membership;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::device;

@@ -4,7 +4,7 @@ use super::account::{TEXT_MAX, sanitise};
 use anyhow::{Context, anyhow};
 use hundi_api::Done;
 use hundi_api::codes::{Code, ReceiptCode, VerifiedReceipt};
-use hundi_api::counter::Login;
+use hundi_api::customer::Login;
 use hundi_api::wallet::{DecodedRequest, Link, Withdraw, Withdrawn};
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};

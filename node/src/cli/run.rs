@@ -8,7 +8,7 @@ use hundi_node::command_line::{EVERYBODY, Failure, NetworkArgs, Report, tell};
 use hundi_node::daemon::{Config, Daemon, Platform, StartError};
 use hundi_node::device;
 use hundi_node::home::Home;
-use hundi_node::near;
+use hundi_node::phone_listener;
 use hundi_node::village::VillageName;
 use serde_json::json;
 use std::net::SocketAddr;
@@ -29,7 +29,7 @@ pub(super) struct RunArgs {
     village: Option<VillageName>,
     /// Run as a village box, serving phone wallets on this local network address (0.0.0.0 for all
     /// interfaces). Phones connect to port 4250.
-    #[arg(long, value_name = "ADDRESS", conflicts_with = "scope_bits", value_parser = near::parse_near)]
+    #[arg(long, value_name = "ADDRESS", conflicts_with = "scope_bits", value_parser = phone_listener::parse_near)]
     near: Option<SocketAddr>,
     /// Also accept box connections from public IP addresses.
     #[arg(long, requires = "near")]
@@ -53,7 +53,8 @@ pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
 async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let RunArgs { network: args, scope_bits, village, near, near_anybody, framed_by } = args;
     let keys = device::keys(home)?;
-    let identity = api::Identity { author: keys.author, sealing: keys.sealing.public(), near };
+    let identity =
+        api::Identity { author: keys.author, sealing: keys.sealing.public(), phone_listener };
     let network = home.network()?;
     let config = Config {
         network: network.clone(),
@@ -65,8 +66,8 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
         reach: args.reach.filter(|it| *it != [EVERYBODY]).map(|it| it.into_iter().collect()),
         engine: hundi_engine::Config {
             scope_bits,
-            is_box: near.is_some(),
-            links: if near.is_some() { LINKS_MAX } else { LINKS },
+            is_box: phone_listener.is_some(),
+            links: if phone_listener.is_some() { LINKS_MAX } else { LINKS },
             ..hundi_engine::Config::default()
         },
         free_bytes_min: 0,
@@ -76,7 +77,7 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let membership = Membership::origin(home)?.map(open).transpose()?;
     let listener = open_api(args.api, membership.as_ref().and_then(Membership::page_port)).await?;
     let address = listener.local_addr().context("local API").map_err(Failure::lacks)?;
-    let phones = match near {
+    let phones = match phone_listener {
         Some(address) => Some(bind_phone_listener(address).await?),
         None => None,
     };
@@ -98,7 +99,8 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let service = api::serve_device(listener, device, token, framed_by.as_deref());
     let phones = async {
         let Some(listener) = phones else { return std::future::pending().await };
-        near::serve(listener, daemon.clone(), home.dir().join("groups"), near_anybody).await
+        phone_listener::serve(listener, daemon.clone(), home.dir().join("groups"), near_anybody)
+            .await
     };
     let outcome = tokio::select! {
         served = phones => served.context("the listener for phones stopped").map_err(Failure::lacks),
@@ -127,8 +129,8 @@ async fn open_api(address: SocketAddr, page_port: Option<u16>) -> Result<TcpList
 }
 
 async fn bind_phone_listener(address: SocketAddr) -> Result<TcpListener, Failure> {
-    if address.port() != near::PORT {
-        tracing::warn!("phones connect to port {}: forward it to {address}", near::PORT);
+    if address.port() != phone_listener::PORT {
+        tracing::warn!("phones connect to port {}: forward it to {address}", phone_listener::PORT);
     }
     let listener = TcpListener::bind(address).await;
     let listener =

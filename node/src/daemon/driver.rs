@@ -8,7 +8,7 @@ use super::bluetooth::{AdvertisedSession, BleChannels, BleCommand};
 use super::gossip::{self, Gossip};
 use super::links::{Carrier, Links, Peer, Transports};
 use super::persist::{self, Batch, Report};
-use super::shelf::Overlay;
+use super::storage_adapter::Overlay;
 use super::{Clock, DaemonEvent, Remote, Stopped, StoreFailed, Uplinks};
 use crate::disk;
 use crate::store::{ReadError, Store};

@@ -2,7 +2,7 @@
 
 use hundi_engine::LinkId;
 use hundi_ledger::id::AuthorId;
-use hundi_service::near::BoxName;
+use hundi_service::village_box::BoxName;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -2,9 +2,9 @@
 //! unordered set of items. Follows the specification's "What is held" and "Digests" sections. The
 //! convergence check (I1) compares the result with what nodes report.
 
+use crate::decoded::DecodedFacts;
 use crate::facts::ItemNumber;
 use crate::hashes::hash;
-use crate::known::DecodedFacts;
 use crate::records::{
     Author, Bulletin, Certificate, Checkpoint, Entry, Freeze, Frontier, Grant, Header, Item,
     Record, SignedHeader,
@@ -128,7 +128,8 @@ impl<'a> Banks<'a> {
 
     /// Returns whether a bank record verifies under the retained certificate that it refers to.
     fn verifies(&self, known: &DecodedFacts<'_>, number: ItemNumber) -> bool {
-        let named = known.item(number).and_then(|item| crate::known::certificate_of(&item.record));
+        let named =
+            known.item(number).and_then(|item| crate::decoded::certificate_of(&item.record));
         let held = named.and_then(|(bank, number)| self.certificates.get(&bank)?.get(&number));
         held.is_some_and(|(id, _)| known.verifies_under(number, id))
     }
@@ -279,7 +280,7 @@ pub(crate) fn join(known: &DecodedFacts<'_>, items: &[ItemNumber]) -> Core {
     let mut logs: BTreeMap<Author, AuthorRecords<'_>> = BTreeMap::new();
     for number in items {
         let Some(item) = known.verified_item(*number) else { continue };
-        let by_bank = crate::known::certificate_of(&item.record).is_some();
+        let by_bank = crate::decoded::certificate_of(&item.record).is_some();
         if let Some(author) = item.author()
             && (!by_bank || banks.verifies(known, *number))
         {

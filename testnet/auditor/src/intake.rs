@@ -13,9 +13,9 @@ mod refunds;
 
 use crate::books::{Books, Paid};
 use crate::contradiction::contradict;
+use crate::decoded::DecodedFacts;
+use crate::decrypt::Decryptor;
 use crate::facts::{Arrival, BankFacts};
-use crate::known::DecodedFacts;
-use crate::opening::Decryptor;
 use crate::records::{Author, CLOSE, Entry, Grant, PAYMENT, REFUND, Record, SignedHeader};
 use crate::sealing::{Closed, Plaintext};
 pub(crate) use receipts::{Receipts, ReceivedVerdict};

@@ -16,11 +16,11 @@
 mod books;
 pub mod contradiction;
 mod core;
+mod decoded;
+mod decrypt;
 pub mod facts;
 pub mod hashes;
 mod intake;
-mod known;
-mod opening;
 mod read;
 pub mod records;
 mod rules;

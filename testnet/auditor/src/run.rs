@@ -6,9 +6,9 @@
 //! expected decisions from the items that reached it (`intake`).
 
 use crate::books::Books;
+use crate::decoded::DecodedFacts;
 use crate::facts::{BankFacts, Facts};
 use crate::intake::Intake;
-use crate::known::DecodedFacts;
 use crate::read::Refused;
 use crate::rules;
 use std::fmt;

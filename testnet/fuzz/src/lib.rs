@@ -9,12 +9,12 @@
 mod board;
 mod engine;
 mod links;
-mod meeting;
 mod merchant;
 mod records;
 mod replica;
 mod seeds;
 mod session;
+mod session_pair;
 mod store;
 mod symbols;
 mod world;
@@ -95,14 +95,14 @@ mod tests {
     /// sketch.
     #[test]
     fn session_corpus_covers_every_message_type() {
-        let mut reached = meeting::MessageCounts::new();
+        let mut reached = session_pair::MessageCounts::new();
         for (_, bytes) in corpus("session") {
             for (tag, count) in session::drive(&bytes) {
                 *reached.entry(tag).or_default() += count;
             }
         }
         println!("messages taken, by tag: {reached:?}");
-        for tag in (1..=15).chain([meeting::SKETCHED]) {
+        for tag in (1..=15).chain([session_pair::SKETCHED]) {
             assert!(reached.get(&tag).is_some_and(|count| *count > 0), "tag {tag}: {reached:?}");
         }
     }

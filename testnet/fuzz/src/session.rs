@@ -1,8 +1,8 @@
 //! Fuzz target for sync sessions. It either feeds arbitrary messages to one session, or runs two
 //! sessions over a link that alters messages (`session_pair`).
 
-use crate::meeting::{MessageCounts, count_message, sync_pair};
 use crate::replica::Node;
+use crate::session_pair::{MessageCounts, count_message, sync_pair};
 use crate::world;
 use hundi_ledger::replica::Key;
 use hundi_ledger::sync::{Config, Out, Session, TURNS_MAX};

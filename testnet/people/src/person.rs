@@ -1,9 +1,9 @@
 //! A test customer: keys and a payment log, without an engine or daemon.
 
 use crate::{BANK, amount};
-use hundi_ledger::ask::DeviceRequest;
 use hundi_ledger::body::{GrantRequest, Payment, Plaintext, Refund};
 use hundi_ledger::codec::Text;
+use hundi_ledger::device_request::DeviceRequest;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId, SealingKey, Serial, Signature};
 use hundi_ledger::log::Log;
 use hundi_ledger::money::Amount;

@@ -4,7 +4,7 @@
 
 mod phones;
 
-use super::counter::{
+use super::customer_api::{
     Connection, Login, PhaseStats, add_customers, hundredths, open, pay, person, thousandths,
 };
 use crate::town::expect::Expectations;

@@ -6,11 +6,11 @@
 //! with verifying signatures one at a time; the two measurements alternate within one run.
 
 mod device;
-mod meeting;
+mod self_sync;
 
 use super::Options;
-use super::facts::{Results, SESSION_BYTES_MAX};
 use super::measure::thread_ns;
+use super::report::{Results, SESSION_BYTES_MAX};
 use super::signer::{BATCH, Shape, Signer};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
@@ -164,7 +164,7 @@ pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -
     // Keep only each author's last entry: the earlier ones have already been applied.
     let fresh: Vec<_> =
         signed.into_iter().skip(GROUP as usize).step_by(GROUP as usize + 1).collect();
-    let met = meeting::sync_copies(&device, &fresh)?;
+    let met = self_sync::sync_copies(&device, &fresh)?;
     let closed = device.close();
 
     let disk = Disk {
@@ -287,7 +287,7 @@ mod tests {
         assert_eq!(device.engine().status().entries, 130);
         let others: Vec<usize> = (20..30).collect();
         let met =
-            meeting::sync_copies(&device, &next_entries(&signer, &others, 1).unwrap()).unwrap();
+            self_sync::sync_copies(&device, &next_entries(&signer, &others, 1).unwrap()).unwrap();
         assert_eq!(met.unequal, 0);
         assert!(met.bytes > 0);
     }

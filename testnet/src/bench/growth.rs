@@ -3,7 +3,7 @@
 use super::Options;
 use super::contact::Opening;
 use super::difference::{Mix, Placement};
-use super::facts::Results;
+use super::report::Results;
 use super::sets::{SEEDS_PER_WORLD, Spec, measure};
 use super::world::{Shape, World};
 use crate::town::progress::Progress;

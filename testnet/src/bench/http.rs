@@ -2,8 +2,8 @@
 //! journal mirror. The four cases alternate, so that drift in machine speed affects them equally.
 //! Finally, times restoring the mirrored bank after the loss of its journal.
 
-use super::counter::{Login, PhaseStats, add_customers, hundredths, init, pay, start};
 use super::crowd::with_followers;
+use super::customer_api::{Login, PhaseStats, add_customers, hundredths, init, pay, start};
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, run_json};

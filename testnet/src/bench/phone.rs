@@ -3,7 +3,7 @@
 
 use super::group::Large;
 use crate::harness::browser::{Driver, Window};
-use crate::harness::counter::Counter;
+use crate::harness::test_bank::Counter;
 use crate::harness::village::VillageBox;
 use crate::town::expect::Expectations;
 use crate::town::paths;

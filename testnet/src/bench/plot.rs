@@ -1,8 +1,8 @@
 //! Plots how sync cost scales, in four log-log panels. Rows without a value are omitted.
 
 use super::drawing::{self, Panel, Scale};
-use super::facts::Row;
 use super::figures::Figures;
+use super::report::Row;
 
 /// Legend label and colour of the measured line and of the theoretical lower bound.
 const LINES: [(&str, &str); 2] = [("hundi", "#0b6e4f"), ("at least", "#777777")];

@@ -4,7 +4,7 @@
 pub(super) mod seed;
 mod usage;
 
-use super::counter::{self, Connection, Login, hundredths};
+use super::customer_api::{self, Connection, Login, hundredths};
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, check_interrupted};
@@ -112,14 +112,14 @@ impl Bank {
     fn start(customers: u32, args: &ScaleArgs, progress: &Progress) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let home = dir.path().join("bank");
-        counter::open(dir.path(), &home)?.0.stop()?;
+        customer_api::open(dir.path(), &home)?.0.stop()?;
         progress.say(&format!("seeding {customers} customers and ended holds"));
         seed::fill(&home, customers)?;
         progress.say("starting their gateway");
         let ((gateway, people), mut logins) =
-            (counter::start(&Binaries::find()?.gateway, dir.path(), &home)?, Vec::new());
+            (customer_api::start(&Binaries::find()?.gateway, dir.path(), &home)?, Vec::new());
         let staff = gateway.client().patient();
-        counter::add_customers(
+        customer_api::add_customers(
             &staff,
             people,
             &mut logins,

@@ -5,9 +5,9 @@ use super::Options;
 use super::bound::minimum_bytes;
 use super::contact::{Opening, meet};
 use super::difference::{Mix, Pair, Placement};
-use super::facts::{Results, Row};
 use super::figures::Figures;
 use super::measure::Sample;
+use super::report::{Results, Row};
 use super::world::{Node, Shape, World};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
@@ -125,7 +125,7 @@ pub(super) fn measure(
 fn sync_until_equal(pair: &mut Pair<'_>, opening: Opening, seed: u64) -> Result<(Sample, bool)> {
     let mut sum: Option<Sample> = None;
     for contact in 0..CONTACTS_MAX {
-        let handshake = super::walk::handshake(seed, contact);
+        let handshake = super::short_contacts::handshake(seed, contact);
         let one = meet(&mut pair.nodes, &handshake, opening, None)?.cost;
         sum = Some(sum.map_or(one, |sum| sum.and(&one)));
         let [first, second] = &pair.nodes;

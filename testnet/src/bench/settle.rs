@@ -3,20 +3,20 @@
 //! each once it is durable and acknowledged. Afterwards, reopens the store and audits the journal.
 //! Also runs the engine on PostgreSQL.
 
+mod breakdown;
 mod ceiling;
 mod engine;
-mod facts;
 mod load;
+mod postgres;
 mod profile;
-mod shared;
-mod split;
+mod report;
 mod world;
 
+pub use breakdown::Split;
 pub use ceiling::Ceiling;
 pub use load::{Offered, Row};
+pub use postgres::{Routing, Shared, Tried};
 pub use profile::Profile;
-pub use shared::{Routing, Shared, Tried};
-pub use split::Split;
 
 use super::OutputArgs;
 use crate::town::postgres::Server;
@@ -26,9 +26,9 @@ use anyhow::{Context, Result};
 use ceiling::Round;
 use clap::{Args, ValueEnum};
 use engine::{Engine, StoreAudit};
-use facts::Results;
 use hundi_journal::limits::ITEMS_PER_SUBMISSION_MAX;
-use shared::{GATEWAY_CONFIGS, Gateways, RUNS};
+use postgres::{GATEWAY_CONFIGS, Gateways, RUNS};
+use report::Results;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 //! traffic that this takes, and the worst-case loss to a double spender. Runs the real node engine
 //! and bank in the simulator.
 
-mod facts;
 mod figures;
+mod report;
 
 pub use figures::{Reach, Row};
 
@@ -16,7 +16,7 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
-use facts::Results;
+use report::Results;
 use std::time::Instant;
 
 /// Numbers of isolated network partitions to simulate.

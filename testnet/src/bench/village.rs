@@ -1,9 +1,9 @@
 //! Measures the CPU time and memory needed to simulate an hour of village life at increasing phone
 //! counts, with faults, adversaries and all of the simulator's checks enabled.
 
-mod facts;
+mod report;
 
-pub use facts::Row;
+pub use report::Row;
 
 use super::OutputArgs;
 use super::measure::verifications_per_s;
@@ -17,7 +17,7 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::Args;
-use facts::Results;
+use report::Results;
 use serde_json::{Map, json};
 use std::time::Instant;
 

@@ -4,7 +4,7 @@
 mod node;
 mod scenarios;
 
-use super::facts::ScenarioResult;
+use super::report::ScenarioResult;
 use super::{Machine, Play, RESULT_PREFIX};
 use crate::bench::measure::Spread;
 use anyhow::{Context, Result, ensure};

@@ -3,29 +3,29 @@
 //! process must restart or explain why it cannot, and the accounts must balance. Each kill is
 //! classified afterwards, and enough of them must fall between a write and its acknowledgement.
 
+mod acknowledgements;
+mod cluster;
 mod damage;
-mod facts;
-mod instant;
+mod final_checks;
+mod injection;
+mod kill_timing;
 mod load;
-mod memory;
-mod rounds;
-mod settle;
-mod town;
+mod report;
 
 use crate::town::expect::{Expectations, NotReached};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use crate::town::report::Report;
+use acknowledgements::AcknowledgementLog;
 use anyhow::{Context, Result};
+use cluster::Cluster;
 use damage::DataDirectories;
-use facts::Results;
-use memory::AcknowledgementLog;
+use injection::Chaos;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
-use rounds::Chaos;
+use report::Results;
 use std::path::Path;
 use std::time::{Duration, Instant};
-use town::Cluster;
 
 /// Amount of every payment, in minor units.
 const PAYMENT_MINOR: u64 = 125;
@@ -78,7 +78,7 @@ pub fn run(options: &Options) -> Result<Report> {
     let mut expectations = Expectations::default();
     let ended = inject_faults(&mut chaos, options, start, &progress).and_then(|()| {
         progress.say("now everything settles");
-        settle::settle_and_check(&mut chaos, &mut expectations)
+        final_checks::settle_and_check(&mut chaos, &mut expectations)
     });
     let Chaos { mut town, memory, mut facts, rng: mut dice } = chaos;
     match ended {

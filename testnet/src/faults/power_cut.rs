@@ -6,10 +6,10 @@
 //! the rest come at random times. Between cuts, the writer is also killed with the power on. With
 //! fsync disabled the test must detect losses, which shows that it works.
 
-mod books;
-mod contents;
 mod device;
-mod facts;
+mod journal;
+mod report;
+mod workload;
 pub mod writer;
 
 use crate::town::disk::Disk;
@@ -18,13 +18,13 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::{Context, Result};
 use clap::ValueEnum;
-use contents::{Failure, Model};
-use facts::{Counts, report};
 use hundi_node::store::IndexState;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
+use report::{Counts, report};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+use workload::{Failure, Model};
 use writer::{Hold, Writer, WriterOptions, WriterProgress};
 
 /// Size of the disk image, in bytes.
@@ -222,6 +222,6 @@ impl Fixture {
 fn model(kind: StoreKind) -> Result<Box<dyn Model>> {
     Ok(match kind {
         StoreKind::Node => Box::new(device::DeviceModel::default()),
-        StoreKind::Journal => Box::new(books::JournalModel::new()?),
+        StoreKind::Journal => Box::new(journal::JournalModel::new()?),
     })
 }

@@ -1,7 +1,7 @@
 //! Drives headless Chromium over WebDriver. Requires `chromedriver` and `chromium`. Uses
 //! `chromium-headless-shell` if it is installed, because it needs much less CPU time.
 
-use crate::harness::road::Road;
+use crate::harness::tcp_proxy::Road;
 use crate::town::process::{LOOK_EVERY, pause};
 use anyhow::{Context, Result, bail, ensure};
 use data_encoding::BASE64;

@@ -1,7 +1,7 @@
 //! Test fixture for a village hub (box) that serves the phones of a test bank ([`Counter`]): a real
 //! `hundi run --near` process that can be killed and restarted.
 
-use crate::harness::counter::Counter;
+use crate::harness::test_bank::Counter;
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, run_json};
 use anyhow::{Context, Result};

@@ -5,31 +5,31 @@
 //! An adversary also runs a real engine, so it follows the protocol wherever it does not deviate on
 //! purpose. It reads only data that reached its own node.
 
-mod broom;
 mod collude;
-mod copies;
-mod double;
+mod double_spend;
 mod flood;
 mod forge;
 mod insider;
+mod key_reuse;
 mod payee;
 mod payer;
 mod relay;
+mod zero_amount;
 
 use super::event::Event;
 use super::world::World;
-use broom::{Forker, Sweeper};
 use collude::Colluder;
-use copies::{ClonedPhone, RestoredBackup};
-use double::DoubleSpender;
+use double_spend::DoubleSpender;
 use flood::{CertifiedFlooder, Crowder, Flooder};
 use hundi_journal::input::Input;
 use hundi_ledger::request::PaymentRequest;
 use insider::TwoFacedBank;
+use key_reuse::{ClonedPhone, RestoredBackup};
 use payee::{LateClaimer, RefuseThenSubmit};
 use payer::{Deviation, FaultyPayer};
 use relay::{LiarInSync, Replayer, SelectiveRelay, SilentPayee, StaleCheckpoint, Withholder};
 use serde::{Deserialize, Serialize};
+use zero_amount::{Forker, Sweeper};
 
 /// A kind of adversary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

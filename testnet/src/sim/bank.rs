@@ -5,11 +5,11 @@
 use super::device::SharedVerifier;
 use super::disk::Image;
 use super::identity::{START, bank};
-use super::news::SentNotice;
+use super::payee_notices::SentNotice;
 use super::random::{Prng, Purpose};
+use super::recorder;
 use super::restore::OperationsFile;
 use super::trace::Trace;
-use super::witness;
 use anyhow::{Context, Result};
 use hundi_auditor::facts::Answer;
 use hundi_journal::bank::{Bank, HandleError, Profile};
@@ -182,7 +182,7 @@ impl BankHost {
             Ok(outputs) => outputs,
             Err(error) => return Some(Err(error)),
         };
-        let answers = witness::answers(bank, &outputs, now);
+        let answers = recorder::answers(bank, &outputs, now);
         self.store(now, outputs, answers, trace);
         Some(Ok(()))
     }
@@ -206,7 +206,7 @@ impl BankHost {
     /// Queues one unit of work as a pending write.
     fn store(&mut self, now: u64, outputs: Outputs, answers: Vec<Answer>, trace: &mut Trace) {
         trace.hash_value(&outputs);
-        let outcomes = witness::outcomes(&outputs, now);
+        let outcomes = recorder::outcomes(&outputs, now);
         let events = outputs.events.len();
         self.journal.events.extend(outputs.events);
         let (records, notifications) = (outputs.records, outputs.notifications);

@@ -2,10 +2,10 @@
 //! durable journal events. The others inspect the whole state periodically or at the end.
 //! [`GroundTruth`] holds the global knowledge that they check against.
 
-mod books;
-mod calm;
 mod contact;
 mod inspect;
+mod journal;
+mod liveness;
 mod loss;
 mod step;
 

@@ -3,7 +3,7 @@
 
 use super::canary::Bug;
 use super::coverage::{Case, Coverage};
-use super::many::{run_seeds_in_order, seed_of};
+use super::parallel::{run_seeds_in_order, seed_of};
 use super::replay::{record, replay};
 use super::report::Counters;
 use super::scenario::{Fixed, Scenario};

@@ -5,8 +5,8 @@
 use super::disk::{Disk, Health, Image};
 use super::identity::{Identity, START};
 use super::random::{Prng, Purpose};
+use super::recorder::OwnWrite;
 use super::trace::Trace;
-use super::witness::OwnWrite;
 use hundi_engine::output::CloseReason;
 use hundi_engine::{
     Acceptance, Answer, Config, Control, Engine, EngineLoader, Event, Input, LinkId, Output,

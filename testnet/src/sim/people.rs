@@ -2,7 +2,7 @@
 //! spending grant before the old one runs out. They treat adversaries like any other user.
 
 use super::event::Event;
-use super::news::SentNotice;
+use super::payee_notices::SentNotice;
 use super::ways::Connectivity;
 use super::world::{Phase, World};
 use hundi_engine::ask;

@@ -6,7 +6,7 @@
 use super::graph::{Graph, Shape};
 use super::random::{Prng, Purpose};
 use super::scenario::{Fixed, Scenario};
-use super::stage::{Arrivals, ScannedRequest};
+use super::scripted::{Arrivals, ScannedRequest};
 use super::world::{Phase, World};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;

@@ -1,9 +1,9 @@
 //! Browser test of the hosted checkout, which simulates closing the tab after every step.
 
-use crate::accessible::AxeChecker;
+use crate::accessibility::AxeChecker;
 use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::{Value, json};
 
 const PASSWORD: &str = "correct horse battery";

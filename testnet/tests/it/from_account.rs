@@ -3,8 +3,8 @@
 
 use crate::phones::{edit_page_file, request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use hundi_testnet::town::paths;
 use hundi_testnet::town::world::copy_dir;
 use serde_json::{Value, json};

@@ -3,10 +3,10 @@
 //! devices.
 
 use crate::until;
-use hundi_testnet::town::answers::{Account, Request, Signed};
 use hundi_testnet::town::disk::Disk;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::responses::{Account, Request, Signed};
 use hundi_testnet::town::world::{Place, World};
 use serde_json::{Value, json};
 use std::fs::DirBuilder;

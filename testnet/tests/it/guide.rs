@@ -2,9 +2,9 @@
 //! two devices.
 
 use crate::until;
-use hundi_testnet::town::answers::Balance;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, run_json};
+use hundi_testnet::town::responses::Balance;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -1,10 +1,10 @@
 //! Browser test of passkeys with a virtual authenticator, in the customer portal and the back
 //! office. Also covers API keys.
 
-use crate::clerks::click_link;
+use crate::back_office::click_link;
 use crate::phones::save_screenshot;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use hundi_testnet::town::world::own_address;
 use serde_json::{Value, json};
 

@@ -3,14 +3,14 @@
 //! on PostgreSQL and with earlier releases.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-mod accessible;
+mod accessibility;
 mod audit;
+mod back_office;
 mod bench;
 mod chaos;
 mod checkout;
-mod clerks;
 mod compatibility;
-mod customers;
+mod customer_portal;
 mod frames;
 mod from_account;
 mod full_disk;
@@ -34,7 +34,7 @@ mod sim;
 mod spread;
 mod sync_peer;
 mod till;
-mod unusual;
+mod wallet_edge_cases;
 
 /// Polls a condition until it is true. Panics on timeout, naming `what`.
 fn until(what: &str, mut condition: impl FnMut() -> bool) {

@@ -2,9 +2,9 @@
 //! a temporary root. Keys, money and the bank's journal must survive.
 
 use crate::until;
-use hundi_testnet::town::answers::{Identity, Request, Signed};
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::run_json;
+use hundi_testnet::town::responses::{Identity, Request, Signed};
 use hundi_testnet::town::world::{CURRENCY, Device, Place, World};
 use serde_json::json;
 use std::fs;

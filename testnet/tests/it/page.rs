@@ -3,10 +3,10 @@
 
 use hundi_node::client::{Client, ClientError};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::table::Table;
-use hundi_testnet::town::answers::Identity;
+use hundi_testnet::playground::Table;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, first_listening, run_json};
+use hundi_testnet::town::responses::Identity;
 use serde_json::{Value, json};
 use std::path::Path;
 use tempfile::TempDir;

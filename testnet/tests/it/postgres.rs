@@ -2,9 +2,9 @@
 //! submodules) the gateway's storage engine and gateways that share a database. The test command
 //! skips this module if PostgreSQL is not installed.
 
+mod compatible_databases;
 mod engine;
 mod gateways;
-mod others;
 mod pgbackrest;
 mod proxy;
 mod released;

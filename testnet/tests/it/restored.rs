@@ -2,8 +2,8 @@
 //! payments that it lost.
 
 use crate::until;
-use hundi_testnet::town::answers::{Request, Signed};
 use hundi_testnet::town::paths::Binaries;
+use hundi_testnet::town::responses::{Request, Signed};
 use hundi_testnet::town::world::{Place, World, copy_dir};
 use serde_json::{Value, json};
 use std::process::{Command, Output};

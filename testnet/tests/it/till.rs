@@ -1,8 +1,8 @@
 //! Browser tests of the back office: a duplicate deposit slip, and the clearing files that banks
 //! exchange.
 
-use crate::accessible::AxeChecker;
-use crate::clerks::{BackOffice, click_link};
+use crate::accessibility::AxeChecker;
+use crate::back_office::{BackOffice, click_link};
 use hundi_ledger::id::BankNumber;
 use hundi_testnet::harness::browser::{Driver, Window};
 use serde_json::{Value, json};

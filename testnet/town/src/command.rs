@@ -4,7 +4,7 @@
 use crate::cluster::{self, ClusterArgs};
 use crate::demo::{self, Options};
 use crate::page;
-use crate::table::{self, Table};
+use crate::playground::{self, Table};
 use crate::town::paths;
 use crate::town::postgres::Server;
 use crate::town::process::{LOOK_EVERY, check_interrupted, interrupt};
@@ -112,7 +112,7 @@ fn run_playground(in_browser: bool) -> ExitCode {
             let table = Table::lay().await?;
             println!("The playground is ready: {}\nPress Ctrl-C to stop it.", table.url());
             if in_browser {
-                table::show(&table.url());
+                playground::show(&playground.url());
             }
             tokio::select! {
                 served = table.serve() => served,

@@ -2,10 +2,10 @@
 //! device double-spends in both. A courier carries the payments to the gateway and the outcomes
 //! back. Every step is checked against the script.
 
-mod facts;
-mod judge;
+mod checks;
 mod market;
 mod phases;
+mod results;
 pub mod script;
 
 use crate::town::expect::{Expectations, NotReached};
@@ -15,7 +15,7 @@ use crate::town::progress::Progress;
 use crate::town::report::Report;
 use crate::town::world::{CURRENCY, World};
 use anyhow::{Context, Result};
-use facts::{DemoResults, detach_with_instructions};
+use results::{DemoResults, detach_with_instructions};
 use script::Script;
 use std::path::{Path, PathBuf};
 use std::time::Instant;

@@ -9,5 +9,8 @@ pub mod cluster;
 pub mod command;
 pub mod demo;
 pub mod page;
-pub mod table;
+pub mod playground;
 pub mod town;
+
+#[doc(hidden)]
+pub use self::playground as table;

@@ -3,13 +3,16 @@
 //! faults, and [`postgres`] runs a temporary database. A run prints [`progress`] and ends in a
 //! [`report`] of its [expectations](expect).
 
-pub mod answers;
 pub mod disk;
 pub mod expect;
 pub mod postgres;
 pub mod process;
 pub mod progress;
 pub mod report;
+pub mod responses;
 pub mod world;
 
 pub use hundi_programs as paths;
+
+#[doc(hidden)]
+pub use self::responses as answers;

@@ -19,19 +19,19 @@ use crate::start::StartError;
 
 mod address;
 mod advertiser;
+mod advertising_interval;
 mod backoff;
 mod bearer;
 mod bus;
 mod client;
 mod error;
-mod keeper;
 mod limits;
-mod note;
 mod owner;
-mod pace;
 mod scanner;
 mod server;
 mod station;
+mod supervisor;
+mod task_event;
 
 pub(crate) fn start(config: Config) -> Result<(Handle, Events), StartError> {
     let (pump, handle, events) = Pump::new(0, config.radio.clone(), crate::pump::entropy()?);
@@ -43,7 +43,7 @@ pub(crate) fn start(config: Config) -> Result<(Handle, Events), StartError> {
     let last = pump.events.clone();
     let owner = Owner::new(config.clone(), pump, notes.clone());
     let work = async move {
-        let keeper = tokio::spawn(keeper::run(config, notes));
+        let keeper = tokio::spawn(supervisor::run(config, notes));
         owner.run(notes_receiver).await;
         keeper.abort();
         sleep(UNREGISTER_DELAY).await;

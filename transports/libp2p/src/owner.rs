@@ -31,8 +31,8 @@ use crate::links::LinksEvent;
 use crate::targets::Targets;
 use crate::task::{self, AdmissionDecision, Report};
 
+mod admission;
 mod gossip;
-mod judge;
 mod neighbours;
 
 use gossip::PendingGossip;

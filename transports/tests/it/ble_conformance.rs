@@ -11,7 +11,7 @@ use hundi_transports::link::{Endpoint, LinkEvent, LinkId, SendError};
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep_until};
 
-use crate::ether::{BleSimulator, RadioConditions};
+use crate::ble_simulator::{BleSimulator, RadioConditions};
 
 /// Runs the Bluetooth simulator on tokio's clock.
 #[derive(Clone)]

@@ -8,7 +8,7 @@ use hundi_transports::channel::LinkKey;
 use hundi_transports::link::{CloseReason, LinkEvent, LinkId};
 use proptest::prelude::*;
 
-use crate::ether::{BleSimulator, RadioConditions};
+use crate::ble_simulator::{BleSimulator, RadioConditions};
 
 fn radio() -> Radio {
     let mut radio = Radio::new(0, Config::new(b"net"), [1; 32]);

@@ -3,8 +3,8 @@
 
 use super::json::hex;
 use super::world::{self, amount, payee, sealing, signing, text};
-use hundi_ledger::ask::DeviceRequest;
 use hundi_ledger::codec::List;
+use hundi_ledger::device_request::DeviceRequest;
 use hundi_ledger::id::{NetworkId, RequestId, Serial};
 use hundi_ledger::join::JoiningDevice;
 use hundi_ledger::money::{Amount, Currency};

@@ -1,7 +1,7 @@
 //! Mock gateway: a relay engine that serves bank-signed records to the phones under test.
 
 use crate::phone::Page;
-use hundi_api::people::{Bank as Shown, Join};
+use hundi_api::phone_wallet::{Bank as Shown, Join};
 use hundi_browser::call::{BANK, CallKind};
 use hundi_engine::ask;
 use hundi_engine::{Command, Config, Engine, Input, LinkId, LinkKind, Output, Payload, Write};
@@ -72,7 +72,7 @@ impl Gateway {
         };
         newcomer.verify(&join.signature.parse().unwrap()).unwrap();
         page.say(CallKind::Joined { confirmed: false }, &[]);
-        let shown: hundi_api::people::Phone = page.get("/v1/phone");
+        let shown: hundi_api::phone_wallet::Phone = page.get("/v1/phone");
         assert_eq!(shown.digits, Some(newcomer.digits()));
         page.say(CallKind::Joined { confirmed: true }, &[]);
         self.grant(newcomer.author, newcomer.sealing, limit, name);

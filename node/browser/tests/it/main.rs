@@ -4,6 +4,6 @@
 
 mod codes;
 mod gateway;
-mod member;
 mod phone;
+mod recovery;
 mod released;

@@ -2,9 +2,9 @@
 //! evictions from a full village.
 
 use super::Engine;
-use crate::caps::Cap;
+use crate::limit_counters::Cap;
 use crate::limits::VILLAGE_AUTHORS_MAX;
-use crate::post::Mailbox;
+use crate::mailbox::Mailbox;
 use crate::retention::{Policy, take_page};
 use crate::step::Step;
 use crate::wallet::Wallet;

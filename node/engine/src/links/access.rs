@@ -6,9 +6,9 @@
 //! only its own claim, so every outgoing item is checked here.
 
 use super::{Link, Links};
-use crate::caps::Cap;
 use crate::control::{FullSync, LinkRole, MeshStatus};
 use crate::input::LinkId;
+use crate::limit_counters::Cap;
 use crate::limits::{
     ENROLMENT_ENTRY_AGE_S, FOLLOWED_MAX, FOLLOWED_PER_LINK_MAX, FOLLOWED_PER_LINK_MIN, FOLLOWED_S,
     WATCHED_MAX,

@@ -8,10 +8,10 @@
 //! A responder that needs the initiator's village ignores the session's opening message and sends
 //! its own village id. The initiator replies with its id and opens the session again.
 
-use super::carrier::payers;
+use super::data_budget::payers;
 use super::{Link, Links};
-use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind};
+use crate::limit_counters::Cap;
 use crate::limits::FOREIGN_PAYERS_MAX;
 use crate::message::Message;
 use crate::output::Payload;

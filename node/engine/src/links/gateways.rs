@@ -10,7 +10,7 @@ use crate::input::{LinkId, LinkKind};
 use crate::limits::OWN_PUSHES_MAX;
 use crate::message::{GatewayProof, Message};
 use crate::step::Step;
-use crate::{offer, prove};
+use crate::{key_proof, offer};
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, PublicKey, Signature};
 use hundi_ledger::offer::Offer;
@@ -30,8 +30,9 @@ impl Links {
                 && !link.is_gateway_proved
         };
         let links = self.links.front.iter().filter(|(_, link)| self.filters() && is_due(link));
-        let challenge =
-            |it: &Link| prove::gateway_challenge(&self.network, &it.handshake_hash, it.initiator);
+        let challenge = |it: &Link| {
+            key_proof::gateway_challenge(&self.network, &it.handshake_hash, it.initiator)
+        };
         links.map(|(id, link)| (*id, challenge(link))).collect()
     }
 
@@ -70,7 +71,7 @@ impl Links {
             return true;
         };
         let challenge =
-            prove::gateway_challenge(&self.network, &link.handshake_hash, !link.initiator);
+            key_proof::gateway_challenge(&self.network, &link.handshake_hash, !link.initiator);
         let is_valid = sign::verify(&key.key, &challenge, &signature).is_ok();
         if is_valid {
             self.set_role(step, replica, id, LinkRole::Gateway(bank));

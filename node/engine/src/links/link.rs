@@ -2,8 +2,8 @@
 
 use super::access::Follow;
 use super::boundary::PeerVillage;
-use super::budget::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
-use super::news::NotificationProgress;
+use super::notifications::NotificationProgress;
+use super::rate_limits::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
 use super::uplink::UploadState;
 use crate::control::LinkRole;
 use crate::input::LinkKind;

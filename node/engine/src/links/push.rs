@@ -2,8 +2,8 @@
 
 use super::boundary::Relation;
 use super::{Link, Links};
-use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind, Source};
+use crate::limit_counters::Cap;
 use crate::limits::OWN_PUSHES_MAX;
 use crate::output::{Output, Payload};
 use crate::step::Step;

@@ -1,8 +1,8 @@
 //! Sync session scheduling, budgets and result handling.
 
 use super::{Link, Links, PeerMessage};
-use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind};
+use crate::limit_counters::Cap;
 use crate::limits::{
     BACKLOG_PAUSE_MS, CERTIFIED_SCANS_PER_MINUTE, STRANGER_SCANS_PER_MINUTE, SYNC_BACKOFF_MAX,
     SYNC_FORCED_ONE_IN,

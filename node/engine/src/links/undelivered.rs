@@ -2,7 +2,7 @@
 //! gateway was connected. The queue is not persisted, since interbank clearing moves the money
 //! regardless.
 
-use crate::caps::Cap;
+use crate::limit_counters::Cap;
 use crate::limits::{UNDELIVERED_BYTES_MAX, UNDELIVERED_KEPT_S};
 use crate::step::Step;
 use alloc::collections::BTreeMap;

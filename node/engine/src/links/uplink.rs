@@ -3,11 +3,11 @@
 //! grants, and then relays the gateway's responses to nearby peers.
 
 use super::boundary::UNASSIGNED;
-use super::carrier::payers;
+use super::data_budget::payers;
 use super::{Link, Links};
-use crate::caps::Cap;
 use crate::control::LinkRole;
 use crate::input::LinkId;
+use crate::limit_counters::Cap;
 use crate::limits::{
     NEIGHBOURS_MAX, OFFER_AGAIN_S, OFFERED_PAYERS_MAX, WATCH_AGAIN_S, WATCHED_MAX,
     WATCHED_PER_MESSAGE_MAX,

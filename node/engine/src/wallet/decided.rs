@@ -1,7 +1,7 @@
 //! Incoming payments that the bank has already decided, whether or not this device saw the original
 //! offer. They need no verdict, so no receipt is signed.
 
-use super::held::holds;
+use super::lookup::holds;
 use super::parts::sum;
 use super::receive::received_record;
 use super::record::Record;

@@ -1,6 +1,6 @@
 //! Loading of the wallet from persisted state.
 
-use super::held::holds;
+use super::lookup::holds;
 use super::names::NAME_PREFIX;
 use super::parts::PART_PREFIX;
 use super::record::{LOG_KEY, OpenRequest, Record, is_request_key, is_state_key};

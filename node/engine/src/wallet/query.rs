@@ -1,6 +1,6 @@
 //! Read-only wallet queries for balance and payment history.
 
-use super::held::checkpoint;
+use super::lookup::checkpoint;
 use super::record::Record;
 use super::{PaymentState, Purpose, Wallet, parts};
 use alloc::string::String;

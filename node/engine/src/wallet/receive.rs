@@ -1,6 +1,6 @@
 //! Incoming payments: decrypts entries addressed to this device and queues them for validation.
 
-use super::held::holds;
+use super::lookup::holds;
 use super::record::{Party, Record, state_key};
 use super::{PendingPayment, Purpose, Wallet};
 use crate::input::LinkId;

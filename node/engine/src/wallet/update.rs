@@ -1,7 +1,7 @@
 //! Payment state updates from bank records: checkpoints decide payments, and bank time expires
 //! them.
 
-use super::held::{checkpoint, holds};
+use super::lookup::{checkpoint, holds};
 use super::record::Record;
 use super::{PaymentState, Purpose, Wallet, WalletEffect};
 use crate::output::Event;

@@ -1,8 +1,8 @@
 //! Tracks the payee receipts that reached a bank. A payee waives a payment by refusing it, or by
 //! accepting it while knowing that the payer is frozen. See "Receipt" in the specification.
 
+use crate::decoded::DecodedFacts;
 use crate::facts::BankFacts;
-use crate::known::DecodedFacts;
 use crate::records::{Author, Record, Statement};
 use std::collections::BTreeMap;
 

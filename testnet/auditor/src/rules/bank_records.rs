@@ -3,8 +3,8 @@
 
 use super::exactly_once::{REJECTED, SETTLED};
 use super::violation;
+use crate::decoded::DecodedFacts;
 use crate::facts::ItemNumber;
-use crate::known::DecodedFacts;
 use crate::records::{Author, CLOSE, Checkpoint, Item, Live, Record};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;

@@ -2,8 +2,8 @@
 //! "Order of items" sections.
 
 use super::violation;
+use crate::decoded::DecodedFacts;
 use crate::facts::{Counters, NodeFacts};
-use crate::known::DecodedFacts;
 use crate::rules::convergence::CoreCache;
 use crate::run::{Broken, Invariant};
 

@@ -3,8 +3,8 @@
 
 use super::violation;
 use crate::core::{Core, join};
+use crate::decoded::DecodedFacts;
 use crate::facts::{ItemNumber, Moment, NodeFacts};
-use crate::known::DecodedFacts;
 use crate::run::{Broken, Invariant};
 use crate::sync::{Range, position};
 use std::collections::BTreeMap;

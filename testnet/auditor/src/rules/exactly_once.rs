@@ -2,8 +2,8 @@
 //! "Checkpoint" sections. Entry ids exclude signatures, so a re-signed copy is the same entry.
 
 use super::violation;
+use crate::decoded::DecodedFacts;
 use crate::facts::Answer;
-use crate::known::DecodedFacts;
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 

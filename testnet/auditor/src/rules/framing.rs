@@ -3,8 +3,8 @@
 
 use super::violation;
 use crate::contradiction;
+use crate::decoded::DecodedFacts;
 use crate::facts::ItemNumber;
-use crate::known::DecodedFacts;
 use crate::records::{Record, SignedHeader};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::{BTreeMap, BTreeSet};

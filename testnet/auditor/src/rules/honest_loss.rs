@@ -2,8 +2,8 @@
 //! accepts from an honest payer. See the specification's "Grant" and "Checkpoint" sections.
 
 use super::violation;
+use crate::decoded::DecodedFacts;
 use crate::intake::{Decision, Expectation};
-use crate::known::DecodedFacts;
 use crate::run::{Bank, Broken, Invariant};
 use crate::sealing::Plaintext;
 use std::collections::BTreeSet;

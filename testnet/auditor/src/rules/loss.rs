@@ -6,9 +6,9 @@ use super::exactly_once::REJECTED;
 use super::honest_loss::describe_loss;
 use super::violation;
 use crate::books::sum;
+use crate::decoded::DecodedFacts;
 use crate::facts::{Account, Answer, Transaction};
 use crate::intake::{Decision, Expectation, paid_outright};
-use crate::known::DecodedFacts;
 use crate::records::{Author, PAYMENT, REFUND};
 use crate::run::{Bank, Broken, Invariant};
 

@@ -2,8 +2,8 @@
 //! the invalid ones with the expected error.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-mod held;
 mod json;
+mod replica_model;
 mod run;
 mod sync;
 mod valid;

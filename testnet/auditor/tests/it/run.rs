@@ -2,13 +2,13 @@
 //! only that rule.
 
 mod books;
+mod builders;
 mod contested;
 mod core;
-mod joins;
-mod making;
-mod people;
+mod honest_parties;
+mod outcomes;
+mod replicas;
 mod reserves;
-mod verdicts;
 mod world;
 
 use hundi_auditor::facts::Facts;

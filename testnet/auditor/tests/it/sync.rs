@@ -1,6 +1,6 @@
 //! Tests the auditor's sync message parser and set reconciliation against the session test vectors.
 
-use super::held::{ReplicaModel, author_of};
+use super::replica_model::{ReplicaModel, author_of};
 use super::{array, bytes, file, network, rows};
 use hundi_auditor::records::{Author, Item, Record};
 use hundi_auditor::sync::symbols::{

@@ -2,7 +2,7 @@
 //! in-memory store.
 
 use super::small_buffers;
-use crate::bench::counter::seed;
+use crate::bench::customer_api::seed;
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, bail};
 use futures::{SinkExt, StreamExt};

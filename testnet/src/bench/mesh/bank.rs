@@ -3,7 +3,7 @@
 
 use super::meter::Meter;
 use super::{LIMIT_MINOR, customers, wait_until};
-use crate::bench::counter;
+use crate::bench::customer_api;
 use anyhow::{Context, Result};
 use hundi_gateway::app::build_with_clock;
 use hundi_gateway::base::clock::Clock;
@@ -29,7 +29,7 @@ impl Bank {
     pub(super) fn start(customers: u32) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let home = dir.path().join("bank");
-        counter::open(dir.path(), &home)?.0.stop()?;
+        customer_api::open(dir.path(), &home)?.0.stop()?;
         customers::seed(&home, customers)?;
         let public = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
         let (origin, home) = (Meter::start(public)?, Home::open(&home)?);

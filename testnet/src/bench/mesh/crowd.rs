@@ -5,7 +5,7 @@ mod phone;
 
 use super::device::Device;
 use super::{TIMEOUT, customers};
-use crate::bench::counter;
+use crate::bench::customer_api;
 use crate::bench::scale::seed::fill_with;
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, ensure};
@@ -26,8 +26,8 @@ const CONNECTING_ONE_IN: usize = 150;
 /// Creates a bank, and writes its customers into the stopped gateway's journal. Returns devices for
 /// the first `count` customers.
 pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Result<Vec<Device>> {
-    let (mut gateway, address) = counter::open(dir, home)?;
-    let shown = counter::Connection::open(address)?.get("/v1/bank", "")?;
+    let (mut gateway, address) = customer_api::open(dir, home)?;
+    let shown = customer_api::Connection::open(address)?.get("/v1/bank", "")?;
     gateway.stop()?;
     let (mut devices, mut inputs) = (Vec::new(), Vec::new());
     for number in 0..count {

@@ -4,7 +4,7 @@
 
 use super::bank::Bank;
 use super::{LIMIT_MINOR, SLOTS_PER_DAY, SLOTS_PER_PAYMENT};
-use crate::bench::counter;
+use crate::bench::customer_api;
 use crate::bench::scale::seed::{customer, fill_with, id};
 use anyhow::{Context, Result, ensure};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
@@ -63,7 +63,7 @@ pub(super) fn limit(author: PublicKey) -> Input {
 /// Returns the bank inputs that enrol customer `number` and, depending on the number, grant a limit
 /// and freeze the phone.
 pub(super) fn history(customers: u32, number: u32) -> impl Iterator<Item = Input> {
-    let seed = counter::seed(number as usize);
+    let seed = customer_api::seed(number as usize);
     let key = SecretKey::from_seed(&seed).public();
     let from_last = customers - 1 - number;
     let is_frozen = from_last < frozen_long_ago(customers) + frozen_recently(customers);
@@ -91,7 +91,7 @@ impl Customers {
     pub(super) fn new(bank: &Bank, count: u32, active_max: u32) -> Result<Self> {
         let status: Value = bank.staff.get("/v1/status")?;
         let numbers = 0..active_max.min(count * 4 / 5) as usize;
-        let active = numbers.map(|number| Ok((counter::person(&status, number)?, 1)));
+        let active = numbers.map(|number| Ok((customer_api::person(&status, number)?, 1)));
         Ok(Self { count, active: active.collect::<Result<_>>()?, frozen: 0 })
     }
 
@@ -107,7 +107,7 @@ impl Customers {
     pub(super) fn run_slot(&mut self, bank: &Bank, slot: u32) -> Result<()> {
         while self.frozen < (self.count * (slot + 1)).div_ceil(PHONE_DAYS * SLOTS_PER_DAY) {
             let earlier = frozen_long_ago(self.count) + frozen_recently(self.count) + self.frozen;
-            let seed = counter::seed((self.count - 1 - earlier) as usize);
+            let seed = customer_api::seed((self.count - 1 - earlier) as usize);
             let author = format!("{BANK}-{}", SecretKey::from_seed(&seed).public());
             bank.staff.post::<Value>("/v1/freezes", &json!({ "author": author }))?;
             self.frozen += 1;

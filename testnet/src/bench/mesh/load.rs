@@ -2,7 +2,7 @@
 //! over WebSockets to a gateway process, and wait for settlement. Payees are notified too.
 
 use super::crowd::{Crowd, Workload, enrol};
-use crate::bench::counter::{self, hundredths};
+use crate::bench::customer_api::{self, hundredths};
 use crate::bench::settle;
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
@@ -35,7 +35,7 @@ pub(super) fn run(
     let dir = tempfile::tempdir()?;
     let home = dir.path().join("bank");
     let devices = enrol(dir.path(), &home, count, count)?;
-    let (gateway, address) = counter::start(&Binaries::find()?.gateway, dir.path(), &home)?;
+    let (gateway, address) = customer_api::start(&Binaries::find()?.gateway, dir.path(), &home)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let [idle, peak, half] = runtime.block_on(async {
         progress.say("load: connecting");

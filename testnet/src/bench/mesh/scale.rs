@@ -4,7 +4,7 @@
 
 use super::crowd::{Crowd, Workload, enrol};
 use super::{customers, wait_until};
-use crate::bench::counter::{self, hundredths};
+use crate::bench::customer_api::{self, hundredths};
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
 use crate::town::process::Process;
@@ -82,7 +82,7 @@ pub(super) fn run(
 }
 
 fn start(dir: &TempDir) -> Result<(Process, SocketAddr)> {
-    counter::start(&Binaries::find()?.gateway, dir.path(), &dir.path().join("bank"))
+    customer_api::start(&Binaries::find()?.gateway, dir.path(), &dir.path().join("bank"))
 }
 
 /// Waits until the gateway has published the seeded records to its mesh node.

@@ -5,7 +5,7 @@ mod node;
 
 use super::LIMIT_MINOR;
 use super::customers::{enrolment, limit};
-use crate::bench::counter::seed;
+use crate::bench::customer_api::seed;
 use crate::bench::scale::seed::customer;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;

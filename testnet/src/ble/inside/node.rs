@@ -1,9 +1,9 @@
 //! Controls a device in the Bluetooth test guest: a real `hundi` daemon, driven through its command
 //! line and local API.
 
-use crate::town::answers::{History, Row};
 use crate::town::expect::wait_until;
 use crate::town::process::{Process, run_json};
+use crate::town::responses::{History, Row};
 use anyhow::{Context, Result, ensure};
 use hundi_node::daemon::SEARCH_S;
 use hundi_transports::conformance::PATIENCE;

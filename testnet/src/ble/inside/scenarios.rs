@@ -1,13 +1,13 @@
 //! The Bluetooth scenarios, in execution order. Each starts and stops its own devices. A device
 //! that should be out of range is switched off.
 
-mod air;
+mod advertising;
 mod bank;
-mod cheat;
 mod crowd;
-mod cut;
+mod double_spend;
 mod driver;
 mod foreign;
+mod interruptions;
 
 use super::super::Machine;
 use super::node::{Node, PayResult};
@@ -33,24 +33,30 @@ const CROWD: &[(&str, ScenarioFn)] = &[("three-at-once", crowd::three_payers)];
 
 const PAIR: &[(&str, ScenarioFn)] = &[
     ("pay-l2cap", |guest| pay(guest, &[])),
-    ("pay-gatt", air::pay_discoverable),
+    ("pay-gatt", advertising::pay_discoverable),
     ("refusal", refusal),
     ("strangers-sync", strangers),
     ("traveller", traveller),
-    ("double-spend", cheat::double_spend),
-    ("payee-vanishes-first", |guest| cut::kill_payee(guest, cut::KillPoint::First)),
-    ("payee-vanishes-middle", |guest| cut::kill_payee(guest, cut::KillPoint::Middle)),
-    ("payee-vanishes-last", |guest| cut::kill_payee(guest, cut::KillPoint::Last)),
-    ("payee-restarts", cut::restarts),
-    ("bluetoothd-killed", |guest| cut::interrupted(guest, || restart_bluetoothd(None))),
-    ("adapter-off", |guest| cut::interrupted(guest, foreign::switch_off_and_on)),
+    ("double-spend", double_spend::double_spend),
+    ("payee-vanishes-first", |guest| {
+        interruptions::kill_payee(guest, interruptions::KillPoint::First)
+    }),
+    ("payee-vanishes-middle", |guest| {
+        interruptions::kill_payee(guest, interruptions::KillPoint::Middle)
+    }),
+    ("payee-vanishes-last", |guest| {
+        interruptions::kill_payee(guest, interruptions::KillPoint::Last)
+    }),
+    ("payee-restarts", interruptions::restarts),
+    ("bluetoothd-killed", |guest| interruptions::interrupted(guest, || restart_bluetoothd(None))),
+    ("adapter-off", |guest| interruptions::interrupted(guest, foreign::switch_off_and_on)),
     ("foreign-gatt", |guest| foreign::pays(guest, "gatt")),
     ("foreign-l2cap", |guest| foreign::pays(guest, "l2cap")),
     ("foreign-l2cap-info", |guest| foreign::pays(guest, "l2cap-info")),
     ("hostile", foreign::attacks),
     ("eatt-off", |guest| eatt(guest, 1)),
     ("eatt-on", eatt_on),
-    ("intervals", air::intervals),
+    ("intervals", advertising::intervals),
     ("floor", |guest| driver::run_measurement(guest, &["floor", &guest.payments.to_string()])),
     ("times-l2cap", |guest| time_payments(guest, "l2cap", "mira", &[])),
     ("times-gatt", |guest| time_payments(guest, "gatt", "sita", &["--gatt-only"])),

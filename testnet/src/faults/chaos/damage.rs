@@ -2,11 +2,11 @@
 //! stopped process's store. The process must then either refuse to start and name the damaged
 //! store, or start with all acknowledged data. It must never panic or silently lose data.
 
-use super::facts::Results;
-use super::town::{Cluster, DEVICES};
-use crate::town::answers::{Audit, History};
+use super::cluster::{Cluster, DEVICES};
+use super::report::Results;
 use crate::town::process::{Process, Starting, check_interrupted};
 use crate::town::progress::Progress;
+use crate::town::responses::{Audit, History};
 use crate::town::world::{copy_dir, run_args};
 use anyhow::{Context, Result, ensure};
 use hundi_node::store::{Store, StoreOptions};

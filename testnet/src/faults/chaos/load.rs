@@ -3,8 +3,8 @@
 //! unanswered request.
 
 use super::PAYMENT_MINOR;
-use crate::town::answers::{Request, Row, Signed};
 use crate::town::process::LOOK_EVERY;
+use crate::town::responses::{Request, Row, Signed};
 use anyhow::{Context, Result, ensure};
 use hundi_node::client::{Client, ClientError};
 use hundi_node::container;

@@ -1,7 +1,7 @@
 //! Power-cut workload for a device's store: deterministic batches of puts and deletes. Segments are
 //! small, so that cuts also hit segment rollover and compaction.
 
-use super::contents::{Failure, Model, VerifiedStore, Workload};
+use super::workload::{Failure, Model, VerifiedStore, Workload};
 use super::writer::WriterProgress;
 use anyhow::Result;
 use hundi_node::store::{Store, StoreOptions, Write};

@@ -2,8 +2,8 @@
 //! `begin N` before each batch and `acknowledged N` after it, on a pipe that the power cut does not
 //! affect.
 
-use super::contents::{Failure, Workload};
-use super::{StoreKind, books, device};
+use super::workload::{Failure, Workload};
+use super::{StoreKind, device, journal};
 use crate::town::paths;
 use anyhow::{Context, Result, anyhow};
 use hundi_node::store::{Barrier, Observer, Phase, StoreOptions};
@@ -85,7 +85,7 @@ fn write(options: WriterOptions) -> Result<()> {
     let store = StoreOptions { barrier, observer, ..StoreOptions::default() };
     let mut load: Box<dyn Workload> = match options.store {
         StoreKind::Node => Box::new(device::DeviceWorkload::open(&options.dir, store)?),
-        StoreKind::Journal => Box::new(books::JournalWorkload::open(&options.dir, store)?),
+        StoreKind::Journal => Box::new(journal::JournalWorkload::open(&options.dir, store)?),
     };
     loop {
         let number = load.done() + 1;

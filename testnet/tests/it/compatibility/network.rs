@@ -1,7 +1,7 @@
 //! Gateways and devices of either release, as real processes on loopback. Responses are read as plain JSON, because the current
 //! API types need not parse those of the previous release.
 
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
 use hundi_testnet::town::expect::wait_until;
 use hundi_testnet::town::paths::{self, Binaries};
 use hundi_testnet::town::process::{Process, run_json, tail};

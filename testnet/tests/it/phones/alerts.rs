@@ -3,7 +3,7 @@
 
 use super::{copy_codes, paste, pay, request_payment, save_screenshot};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::{Value, json};
 
 /// Offsets the page's clock from the real time by `hours`.

@@ -1,7 +1,7 @@
 //! Payment aliases in the wallet.
 
 use hundi_testnet::harness::browser::Driver;
-use hundi_testnet::harness::counter::Counter;
+use hundi_testnet::harness::test_bank::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page"]

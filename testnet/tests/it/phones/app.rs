@@ -6,7 +6,7 @@ mod till;
 use super::village::{BOXES, Namespaces};
 use crate::until;
 use hundi_android::App;
-use hundi_testnet::harness::counter::Counter;
+use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, run_json};

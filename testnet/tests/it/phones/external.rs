@@ -3,7 +3,7 @@
 use super::{paste, save_screenshot, wait_until_cached};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::PHONE;
+use hundi_testnet::harness::test_bank::PHONE;
 use hundi_testnet::town::paths::{self, Binaries};
 use serde_json::json;
 use std::fs::File;

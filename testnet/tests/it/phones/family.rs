@@ -3,7 +3,7 @@
 
 use super::{copy_codes, paste, pay, request_payment, save_screenshot, wait_until_cached};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::Counter;
+use hundi_testnet::harness::test_bank::Counter;
 
 fn press_all(phone: &Window<'_>, buttons: &[&str]) {
     buttons.iter().for_each(|it| phone.press(it).unwrap());

@@ -3,10 +3,10 @@
 
 use super::village::{BOXES, Namespaces};
 use super::{paste, save_screenshot, wait_until_cached};
-use crate::accessible::AxeChecker;
+use crate::accessibility::AxeChecker;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths;
 use hundi_testnet::town::world::copy_dir;

@@ -5,8 +5,8 @@
 use super::{copy_codes, paste, request_payment, save_screenshot, wait_until_cached};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::Value;
 
 #[derive(Clone, Copy, Debug, PartialEq)]

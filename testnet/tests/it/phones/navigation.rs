@@ -3,7 +3,7 @@
 
 use super::{paste, save_screenshot, use_payer_home};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::{Value, json};
 
 fn wall_code(shop: &Window<'_>) -> String {

@@ -5,7 +5,7 @@
 use super::{save_screenshot, wait_until_cached};
 use crate::receiver::Receiver;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::Counter;
+use hundi_testnet::harness::test_bank::Counter;
 use serde_json::{Value, json};
 use web_push_native::p256::SecretKey;
 

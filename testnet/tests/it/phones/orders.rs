@@ -2,8 +2,8 @@
 
 use super::{PHONE, copy_codes, paste, wait_until_cached};
 use hundi_testnet::harness::browser::Driver;
-use hundi_testnet::harness::counter::Counter;
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::Counter;
 use serde_json::{Value, json};
 
 #[test]

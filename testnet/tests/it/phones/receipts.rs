@@ -3,8 +3,8 @@
 
 use super::{copy_codes, paste, pay, request_payment, wait_until_cached};
 use hundi_testnet::harness::browser::Driver;
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::json;
 
 #[test]

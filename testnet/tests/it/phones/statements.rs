@@ -1,9 +1,9 @@
 //! The statement screens of a customer who has only a wallet.
 
 use super::save_screenshot;
-use crate::accessible::AxeChecker;
+use crate::accessibility::AxeChecker;
 use hundi_testnet::harness::browser::Driver;
-use hundi_testnet::harness::counter::Counter;
+use hundi_testnet::harness::test_bank::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]

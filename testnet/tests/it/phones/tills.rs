@@ -1,9 +1,9 @@
 //! Two phones of one shop, and the merchant view that shows both.
 
 use super::{pay, request_payment, save_screenshot};
-use crate::clerks::click_link;
+use crate::back_office::click_link;
 use hundi_testnet::harness::browser::Driver;
-use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use serde_json::{Value, json};
 
 #[test]

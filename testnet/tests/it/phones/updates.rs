@@ -6,7 +6,7 @@
 
 use super::{edit_page_file, wait_until_cached};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::Counter;
+use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::town::paths;
 use hundi_testnet::town::world::copy_dir;
 use serde_json::json;

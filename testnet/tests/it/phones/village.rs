@@ -3,11 +3,11 @@
 //! root and `ip`, like the mDNS test.
 
 use super::{pay, request_payment, save_screenshot, wait_until_cached};
-use crate::accessible::AxeChecker;
+use crate::accessibility::AxeChecker;
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::run_json;

@@ -5,13 +5,13 @@ mod till;
 
 use super::village::{BOXES, Namespaces};
 use super::{copy_codes, request_payment, save_screenshot, wait_until_cached};
-use crate::accessible::AxeChecker;
-use crate::clerks::{click_link, log_in_staff};
+use crate::accessibility::AxeChecker;
+use crate::back_office::{click_link, log_in_staff};
 use hundi_ledger::money::Amount;
 use hundi_ledger::voucher::Code;
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::run_json;

@@ -3,8 +3,8 @@
 //! signs must reach the other's peers.
 
 use super::block_on;
+use super::compatible_databases::run;
 use super::engine::url;
-use super::others::run;
 use super::proxy::Proxy;
 use super::replication::{BARRIERS, CANCEL, count, require_standby};
 use crate::until;
@@ -12,10 +12,10 @@ use hundi_node::client::{Client, ClientError};
 use hundi_node::container;
 use hundi_node::home::Home;
 use hundi_people::{Made, Payee, Person};
-use hundi_testnet::town::answers::{Account, Audit, Identity};
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
 use hundi_testnet::town::process::{Process, Starting, first_listening, pause, run_json};
+use hundi_testnet::town::responses::{Account, Audit, Identity};
 use hundi_testnet::town::world::own_address;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};

@@ -3,8 +3,8 @@
 //! never connects.
 
 use super::block_on;
+use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use super::others::{commit_initial_events, run};
 use crate::until;
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::journal::postgres::Postgres;

@@ -1,8 +1,8 @@
 //! Tests a TLS connection to the database: the server's host name is verified, and SCRAM channel
 //! binding ties the password exchange to that connection.
 
+use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use super::others::{commit_initial_events, run};
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::postgres::{Address, Postgres};

@@ -2,8 +2,8 @@
 //! copies of the customer database.
 
 use super::block_on;
+use super::compatible_databases::{commit_initial_events, run};
 use super::engine::{options, server};
-use super::others::{commit_initial_events, run};
 use hundi_gateway::conformance::fixtures::network;
 use hundi_gateway::storage::db::conformance::copies_one_snapshot_in_pages;
 use hundi_gateway::storage::db::rows::Rows;

@@ -2,9 +2,9 @@
 //! must be unchanged, and new payments must settle.
 
 use crate::until;
-use hundi_testnet::town::answers::{Identity, Request};
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, first_listening, run_json};
+use hundi_testnet::town::responses::{Identity, Request};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;

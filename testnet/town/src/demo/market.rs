@@ -2,9 +2,9 @@
 
 use super::script::{Act, Counts, Script, Village};
 use super::{CURRENCY, Progress};
-use crate::town::answers::{Request, Row, Signed};
 use crate::town::expect::{Expectations, wait_until};
 use crate::town::process::pause;
+use crate::town::responses::{Request, Row, Signed};
 use crate::town::world::{Device, World};
 use anyhow::{Context, Result, bail};
 use hundi_node::client::ClientError;

@@ -2,13 +2,13 @@
 //! delivery of outcomes. Each waits for its expected result before the next starts.
 
 use super::Progress;
-use super::facts::{DemoResults, NodeLine};
 use super::market::{self, Market, Outcome, replica_summaries};
+use super::results::{DemoResults, NodeLine};
 use super::script::{
     BELOW_MINOR, CHEAT_LIMIT_MINOR, Counts, FIRST_BRANCH_MINOR, SECOND_BRANCH_MINOR, Script,
 };
-use crate::town::answers::{Case, Imported, Row};
 use crate::town::expect::Expectations;
+use crate::town::responses::{Case, Imported, Row};
 use crate::town::world::{Place, World};
 use anyhow::{Context, Result};
 use hundi_ledger::id::NetworkId;

@@ -1,7 +1,7 @@
 //! Child process management. Each process has a log file and a local API client, and is killed on
 //! drop, even after a panic.
 
-use crate::town::answers::Status;
+use crate::town::responses::Status;
 use anyhow::{Context, Result, bail};
 use hundi_node::client::Client;
 use hundi_node::home::Home;

@@ -1,9 +1,9 @@
 //! Local cluster of one gateway and several devices. Only nodes at the same [`Place`] can connect;
 //! moving a node updates every node's peer allowlist at run time.
 
-use crate::town::answers::{Account, Balance, History, Identity, Intake, Status};
 use crate::town::paths::Binaries;
 use crate::town::process::{Process, Starting, first_listening, run_json};
+use crate::town::responses::{Account, Balance, History, Identity, Intake, Status};
 use anyhow::{Context, Result};
 use hundi_node::client::Client;
 use serde::Deserialize;

@@ -3,4 +3,4 @@
 
 mod cluster;
 mod demo;
-mod table;
+mod playground;

@@ -6,7 +6,7 @@
 //! others, separated by a comma.
 
 mod node;
-mod puppet;
+mod plain_device;
 mod raw;
 
 use std::time::{Duration, Instant};

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use crate::node::WAIT_TIMEOUT;
-use crate::puppet::{PlainDevice, application};
+use crate::plain_device::{PlainDevice, application};
 
 /// Service UUID that the peripheral advertises.
 const ADVERTISED_UUID: [u8; 16] = [0xc4; 16];

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 
 use crate::bluez::limits::FLUSH_DELAY;
-use crate::bluez::note::TaskEvent;
+use crate::bluez::task_event::TaskEvent;
 use crate::limits::{LINGER, UNIT_BYTES_MAX, WRITE_BYTES_MAX};
 
 /// The sockets of one connection.

@@ -9,9 +9,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use crate::bluez::limits::{CALL_TIMEOUT, RELEASE_TIMEOUT, RELEASE_TRIES, TASK_EVENT_BATCH_MAX};
-use crate::bluez::note::{Attempt, TaskEvent};
 use crate::bluez::owner::connections::{OpenConnection, PendingConnection};
 use crate::bluez::station::Station;
+use crate::bluez::task_event::{Attempt, TaskEvent};
 use crate::bluez::{address, advertiser, client, scanner};
 use crate::config::Config;
 use crate::error::AdapterError;

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::bluez::address::uuid;
 use crate::bluez::limits::{CALL_TIMEOUT, DISCOVERY_STOP_POLL_INTERVAL, REFUSED_RETRY_DELAY};
-use crate::bluez::note::TaskEvent;
+use crate::bluez::task_event::TaskEvent;
 
 /// UUID of the Generic Access service, which every device has but none advertises.
 const GENERIC_ACCESS: Uuid = Uuid::from_u128(0x00001800_0000_1000_8000_00805f9b34fb);

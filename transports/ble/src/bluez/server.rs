@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, watch};
 use crate::bluez::address::uuid;
 use crate::bluez::client;
 use crate::bluez::limits::{HANDLE_MIN, HANDLE_RANGES, HANDLE_STRIDE, NOTIFICATION_HEADER_BYTES};
-use crate::bluez::note::TaskEvent;
+use crate::bluez::task_event::TaskEvent;
 use crate::limits::VALUE_BYTES_MAX;
 
 /// A GATT notification and its destination connection.

@@ -19,8 +19,8 @@ use crate::bluez::bus::Bus;
 use crate::bluez::limits::{
     BACKLOG, CALL_TIMEOUT, NOTIFICATIONS_WINDOW, REFUSED_RETRY_DELAY, WATCH_INTERVAL,
 };
-use crate::bluez::note::TaskEvent;
 use crate::bluez::server::{self, Notification};
+use crate::bluez::task_event::TaskEvent;
 use crate::bluez::{advertiser, scanner};
 use crate::config::Config;
 use crate::error::AdapterError;

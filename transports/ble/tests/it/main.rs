@@ -4,4 +4,4 @@
 
 mod absent;
 mod kit;
-mod stand_in;
+mod mock_daemon;

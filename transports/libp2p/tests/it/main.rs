@@ -3,10 +3,10 @@
 
 mod conformance;
 mod gossip;
+mod gossip_gate;
 mod kit;
 mod links;
 mod listed;
 mod mdns;
 mod reach;
 mod redial;
-mod stranger;

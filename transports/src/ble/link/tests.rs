@@ -7,7 +7,7 @@ use super::*;
 use crate::ble::hint::Session;
 use crate::ble::limits::{ANSWER_WAIT_MS, FIRST_PAYLOAD_BYTES_MAX};
 use crate::ble::limits::{OPENING_EARLY_BYTES_MAX, WINDOW_FRAGMENTS};
-use crate::ble::rig::{FaultProfile, LossyChannel};
+use crate::ble::lossy_channel::{FaultProfile, LossyChannel};
 use crate::channel::LinkKey;
 
 const LOSSLESS: FaultProfile = FaultProfile {

@@ -8,7 +8,7 @@ use crate::ble::limits::{
     FRAGMENT_BYTES_MAX, INBOX_BYTES_MAX, OPENING_EARLY_BYTES_MAX, OUTBOX_BYTES_MAX, SILENCE_MS,
     WINDOW_FRAGMENTS,
 };
-use crate::ble::rig::{FaultProfile, LossyChannel};
+use crate::ble::lossy_channel::{FaultProfile, LossyChannel};
 
 /// Two pipes joined by a simulated radio channel.
 struct World {

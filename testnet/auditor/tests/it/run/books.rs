@@ -1,6 +1,6 @@
 //! Tests of the solvency (I3), conservation (I4), exactly-once (I5) and bank record checks.
 
-use super::making::{self, CheckpointFields};
+use super::builders::{self, CheckpointFields};
 use super::world::{CLAIM_UNTIL, settled_scenario, terms, three_customers};
 use super::{assert_passes, assert_violates};
 use hundi_auditor::facts::{Account, Draw};
@@ -40,11 +40,12 @@ fn second_guarantee_per_customer_violates_solvency() {
     // each of two others.
     let (mut contested, third) = (Vec::new(), world.person(15));
     for cheat in [payer, &other] {
-        let all = world.sign(&cheat.keys, &cheat.next(1, 1_000), &making::payment(third.author()));
+        let all =
+            world.sign(&cheat.keys, &cheat.next(1, 1_000), &builders::payment(third.author()));
         world.deliver_and_settle(&all, cheat, &third, 1_000);
         for payee in [first, second] {
             let draft = cheat.next(1, 250);
-            let made = world.sign(&cheat.keys, &draft, &making::payment(payee.author()));
+            let made = world.sign(&cheat.keys, &draft, &builders::payment(payee.author()));
             world.arrive(&made.bytes);
             world.answer(&made, Some(1), 0, false);
             contested.push((made, payee.customer));
@@ -188,7 +189,7 @@ fn conflicting_checkpoints_are_reported() {
 #[test]
 fn wrongly_signed_bank_record_is_reported() {
     let (mut world, people, _) = settled_scenario();
-    let freeze = making::freeze(&world.network, &people[1].keys, people[0].author(), 2);
+    let freeze = builders::freeze(&world.network, &people[1].keys, people[0].author(), 2);
     world.sign_as_bank(&freeze);
     assert_violates(&world.facts(), BankRecords, "does not verify");
 }

@@ -1,7 +1,7 @@
 //! Tests of the loss rule checks after a double spend: who is paid from the reserve, who from the
 //! guarantee, and in which order.
 
-use super::making::{self, Draft, SignedEntry, Terms};
+use super::builders::{self, Draft, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, settled_scenario, terms, three_customers};
 use super::{assert_passes, assert_violates};
 use hundi_auditor::facts::{Account, Draw};
@@ -29,9 +29,9 @@ impl Contested {
         world.facts.honest.remove(&payer.author());
         let below = world.pay(payer, first, 100);
         let mut draft = payer.next(1, 600);
-        let paid = world.sign(&payer.keys, &draft, &making::payment(first.author()));
+        let paid = world.sign(&payer.keys, &draft, &builders::payment(first.author()));
         (draft.amount, draft.spent_total) = (500, 600);
-        let waits = world.sign(&payer.keys, &draft, &making::payment(second.author()));
+        let waits = world.sign(&payer.keys, &draft, &builders::payment(second.author()));
         world.deliver_and_settle(&paid, payer, first, 600);
         world.arrive(&waits.bytes);
         world.answer(&waits, Some(1), 0, false);
@@ -108,7 +108,7 @@ fn payment_fitting_reserve_must_be_paid() {
     // The reserve has 300 left after setting aside the undisputed 100, so 301 does not fit.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
     let [payer, _, second] = &of.people;
-    let pay = making::payment(second.author());
+    let pay = builders::payment(second.author());
     let above = of.world.sign(&payer.keys, &of.draft, &pay);
     of.world.arrive(&above.bytes);
     assert_passes(&of.world.facts());
@@ -130,7 +130,7 @@ fn payment_exceeding_reserve_must_wait() {
     let [payer, _, second] = &of.people;
     // The reserve holds 400, but 100 of it is set aside for the undisputed payment.
     (of.draft.amount, of.draft.spent_total) = (400, 500);
-    let pay = making::payment(second.author());
+    let pay = builders::payment(second.author());
     let made = of.world.sign(&payer.keys, &of.draft, &pay);
     of.world.deliver_and_settle(&made, payer, second, 400);
     assert_violates(&of.world.facts(), LossRule, "in which less was left");
@@ -147,7 +147,7 @@ fn unspecified_cases_allow_either_decision() {
         of.world.answer(&of.undisputed, Some(21), 0, true);
         let [payer, _, second] = &of.people;
         (of.draft.amount, of.draft.spent_total) = (350, 450);
-        let pay = making::payment(second.author());
+        let pay = builders::payment(second.author());
         let made = of.world.sign(&payer.keys, &of.draft, &pay);
         of.world.arrive(&made.bytes);
         if paid {
@@ -161,7 +161,7 @@ fn unspecified_cases_allow_either_decision() {
         let [payer, first, _] = &of.people;
         let draft =
             Draft { sequence: 3, previous: [1; 32], amount: 50, spent_total: 850, ..of.draft };
-        let made = of.world.sign(&payer.keys, &draft, &making::payment(first.author()));
+        let made = of.world.sign(&payer.keys, &draft, &builders::payment(first.author()));
         of.world.arrive(&made.bytes);
         if paid {
             of.world.settle(&made, payer, first, 50);
@@ -174,11 +174,12 @@ fn unspecified_cases_allow_either_decision() {
         let [payer, first, second] = &of.people;
         let (network, sealing) = (of.world.network, of.world.bank_sealing);
         (of.draft.amount, of.draft.spent_total) = (200, 300);
-        let pay = making::payment(first.author());
-        let closed = making::entry(&network, &payer.keys, &sealing, &of.draft, &pay, Some([3; 32]));
+        let pay = builders::payment(first.author());
+        let closed =
+            builders::entry(&network, &payer.keys, &sealing, &of.draft, &pay, Some([3; 32]));
         of.world.note(&closed);
         of.world.arrive(&closed.bytes);
-        let pay = making::payment(second.author());
+        let pay = builders::payment(second.author());
         let made = of.world.sign(&payer.keys, &of.draft, &pay);
         of.world.arrive(&made.bytes);
         if paid {
@@ -228,7 +229,7 @@ fn released_reserve_is_not_owed_to_payees() {
     world.post(None, &[(reserve, -850), (Account::Customer(payer.customer), 850)]);
     assert_passes(&world.facts());
     (draft.kind, draft.amount, draft.spent_total) = (1, 10, 160);
-    let made = world.sign(&payer.keys, &draft, &making::payment(first.author()));
+    let made = world.sign(&payer.keys, &draft, &builders::payment(first.author()));
     world.arrive(&made.bytes);
     world.answer(&made, Some(1), 0, false);
     world.freeze(payer);
@@ -242,7 +243,7 @@ fn later_release_does_not_excuse_unpaid_entry() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     (of.draft.amount, of.draft.spent_total) = (300, 400);
-    let fits = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
+    let fits = of.world.sign(&payer.keys, &of.draft, &builders::payment(second.author()));
     of.world.arrive(&fits.bytes);
     let reserve = Account::Reserve { author: payer.author(), serial: 1 };
     let customer = Account::Customer(payer.customer);
@@ -283,7 +284,7 @@ fn earliest_double_spend_sets_undisputed_amount() {
     // both.
     let draft =
         Draft { sequence: 0, previous: [0; 32], amount: 60, spent_total: 60, ..of.draft.clone() };
-    let other = of.world.sign(&payer.keys, &draft, &making::payment(second.author()));
+    let other = of.world.sign(&payer.keys, &draft, &builders::payment(second.author()));
     of.world.deliver_and_settle(&of.undisputed, payer, first, 100);
     of.world.arrive(&other.bytes);
     assert_violates(
@@ -294,7 +295,7 @@ fn earliest_double_spend_sets_undisputed_amount() {
     of.world.settle(&other, payer, second, 60);
     assert_passes(&of.world.facts());
     (of.draft.amount, of.draft.spent_total) = (240, 340);
-    let made = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
+    let made = of.world.sign(&payer.keys, &of.draft, &builders::payment(second.author()));
     of.world.arrive(&made.bytes);
     assert_violates(
         &of.world.facts(),
@@ -312,12 +313,12 @@ fn eligible_payment_must_be_paid_from_guarantee() {
         let [payer, first, _] = &of.people;
         // Use up the reserve with another payment, so that only the guarantee remains.
         (of.draft.amount, of.draft.spent_total) = (300, 400);
-        let pay = making::payment(first.author());
+        let pay = builders::payment(first.author());
         let all = of.world.sign(&payer.keys, &of.draft, &pay);
         of.world.deliver_and_settle(&all, payer, first, 300);
         let third = of.world.person(14);
         (of.draft.amount, of.draft.spent_total) = (amount, 100 + amount);
-        let pay = making::payment(third.author());
+        let pay = builders::payment(third.author());
         let made = of.world.sign(&of.people[0].keys, &of.draft, &pay);
         of.world.arrive(&made.bytes);
         (of, third, made)
@@ -350,7 +351,7 @@ fn eligible_payment_must_be_paid_from_guarantee() {
     // Excluded: the payee accepted two contradicting payments.
     let (mut of, third, made) = waiting(500, 250);
     (of.draft.amount, of.draft.spent_total) = (251, 351);
-    let pay = making::payment(third.author());
+    let pay = builders::payment(third.author());
     let other = of.world.sign(&of.people[0].keys, &of.draft, &pay);
     of.world.arrive(&other.bytes);
     of.world.deliver_receipt(&third, &made, 0, 0);
@@ -414,7 +415,7 @@ fn leftover_reserve_must_pay_waiting_entry() {
     // 301 does not fit while 100 is set aside. That 100 is never claimed, so 400 remains at the
     // deadline.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
-    let made = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
+    let made = of.world.sign(&payer.keys, &of.draft, &builders::payment(second.author()));
     of.world.arrive(&made.bytes);
     of.end_of_claims();
     assert_passes(&of.world.facts());
@@ -454,7 +455,7 @@ fn guarantee_to_linked_or_complicit_payee_is_reported() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     (of.draft.amount, of.draft.spent_total) = (450, 550);
-    let other = of.world.sign(&payer.keys, &of.draft, &making::payment(second.author()));
+    let other = of.world.sign(&payer.keys, &of.draft, &builders::payment(second.author()));
     of.world.arrive(&other.bytes);
     for made in [&other, &of.waiting] {
         of.world.deliver_receipt(second, made, 0, 0);

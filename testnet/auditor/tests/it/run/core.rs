@@ -1,7 +1,7 @@
 //! Tests of the retention rules in the specification's "What is held" section that the sync test
 //! vectors do not cover. Each test counts the entries in the resulting core set.
 
-use super::making::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
+use super::builders::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
 use hundi_auditor::facts::{Counters, ItemNumber, Moment, NodeFacts};
 use hundi_auditor::run::judge;
@@ -41,7 +41,7 @@ impl NodeFixture {
     /// certificates.
     fn certificate(&mut self, number: u16, key: &Keys, honours: &[(u16, u32)]) {
         let (network, root) = (self.world.network, self.world.root.clone());
-        self.hold(&making::certificate(&network, &root, number, key, honours));
+        self.hold(&builders::certificate(&network, &root, number, key, honours));
     }
 
     /// Asserts that the core set has `expected` entries, by finding the highest count that the
@@ -80,7 +80,7 @@ fn entries_expire_after_claim_deadline() {
     let network = World::new();
     for (time, expected) in [(CLAIM_UNTIL, 3), (CLAIM_UNTIL + 1, 0)] {
         let mut of = NodeFixture::new(&terms(1, 300, 0));
-        let bulletin = making::bulletin(&network.network, &of.world.online, 1, time);
+        let bulletin = builders::bulletin(&network.network, &of.world.online, 1, time);
         of.hold(&bulletin);
         of.assert_core_entries(expected);
     }
@@ -152,15 +152,15 @@ fn replacing_certificate_drops_its_records() {
             |bytes: &[u8]| hundi_auditor::records::Item::read(&of.world.network, bytes).unwrap().id;
         let other = Keys::new(1, [other; 32]);
         let (network, root) = (of.world.network, of.world.root.clone());
-        let second = making::certificate(&network, &root, 1, &other, &[]);
-        let first = making::certificate(&network, &root, 1, &of.world.online, &[]);
+        let second = builders::certificate(&network, &root, 1, &other, &[]);
+        let first = builders::certificate(&network, &root, 1, &of.world.online, &[]);
         let displaced = id(&second) > id(&first);
         seen[usize::from(displaced)] = true;
         of.hold(&second);
         of.assert_core_entries(if displaced { 0 } else { 3 });
         // With a grant under each certificate, the entries are admitted whichever certificate wins.
         let sealing = of.world.bank_sealing;
-        let again = making::grant(&network, &other, &of.payer.keys, &sealing, &terms(1, 300, 0));
+        let again = builders::grant(&network, &other, &of.payer.keys, &sealing, &terms(1, 300, 0));
         of.hold(&again);
         of.assert_core_entries(3);
     }

@@ -1,6 +1,6 @@
 //! Tests that the reserves of all of a double spender's grants are available to its payees.
 
-use super::making::{self, Draft, SignedEntry, Terms};
+use super::builders::{self, Draft, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
 use super::{assert_passes, assert_violates};
 use hundi_auditor::facts::{Account, Draw};
@@ -24,9 +24,9 @@ impl TwoGrants {
         let [payer, first, second] = &people;
         world.facts.honest.remove(&payer.author());
         let mut draft = payer.next(1, 900);
-        let paid = world.sign(&payer.keys, &draft, &making::payment(first.author()));
+        let paid = world.sign(&payer.keys, &draft, &builders::payment(first.author()));
         (draft.amount, draft.spent_total) = (350, 350);
-        let waits = world.sign(&payer.keys, &draft, &making::payment(second.author()));
+        let waits = world.sign(&payer.keys, &draft, &builders::payment(second.author()));
         world.deliver_and_settle(&paid, payer, first, 900);
         world.arrive(&waits.bytes);
         world.answer(&waits, Some(1), 0, false);
@@ -91,7 +91,7 @@ fn payment_to_linked_customer_must_wait() {
     let [payer, first, _] = &of.people;
     let link = [payer.customer, first.customer];
     let draft = Draft { sequence: 5, previous: [1; 32], ..payer.next(2, 300) };
-    let made = of.world.sign(&payer.keys, &draft, &making::payment(first.author()));
+    let made = of.world.sign(&payer.keys, &draft, &builders::payment(first.author()));
     of.world.arrive(&made.bytes);
     let moved = [(of.reserve(2), -300), (Account::Customer(of.people[1].customer), 300)];
     of.world.post(Some(made.id), &moved);

@@ -1,8 +1,8 @@
 //! A scenario builder for auditor tests: one bank and its customers, whose actions are recorded as
 //! observations.
 
-use super::making::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
-use crate::held::ReplicaModel;
+use super::builders::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
+use crate::replica_model::ReplicaModel;
 use crate::{array, bytes, file, rows, sealing_secret};
 use hundi_auditor::facts::{
     Acceptance, Account, Answer, Arrival, BankFacts, Departure, Facts, Holder, ItemNumber, Moment,
@@ -54,9 +54,10 @@ impl World {
             ..BankFacts::default()
         };
         let mut facts = Facts { network: definition, liveness: true, ..Facts::default() };
-        let certificate = facts.items.note(&making::certificate(&network, &root, 1, &online, &[]));
+        let certificate =
+            facts.items.note(&builders::certificate(&network, &root, 1, &online, &[]));
         facts.banks.push(bank);
-        let bank_sealing = making::public(&secret);
+        let bank_sealing = builders::public(&secret);
         let mut world =
             Self { facts, network, root, online, bank_sealing, step: 0, clock_s: 100, certificate };
         world.bank().signed.push(certificate);
@@ -92,7 +93,8 @@ impl World {
 
     /// Signs a spending grant and funds its reserve with the grant's limit.
     pub(crate) fn grant(&mut self, to: &Person, terms: &Terms) {
-        let grant = making::grant(&self.network, &self.online, &to.keys, &self.bank_sealing, terms);
+        let grant =
+            builders::grant(&self.network, &self.online, &to.keys, &self.bank_sealing, terms);
         self.sign_as_bank(&grant);
         if terms.limit > 0 {
             let (author, serial) = (to.keys.author, terms.serial);
@@ -113,12 +115,12 @@ impl World {
     }
 
     pub(crate) fn freeze_at(&mut self, who: &Person, epoch: u32) -> ItemNumber {
-        let freeze = making::freeze(&self.network, &self.online, who.keys.author, epoch);
+        let freeze = builders::freeze(&self.network, &self.online, who.keys.author, epoch);
         self.sign_as_bank(&freeze)
     }
 
     pub(crate) fn checkpoint(&mut self, of: &Person, said: &CheckpointFields<'_>) -> ItemNumber {
-        let item = making::checkpoint(&self.network, &self.online, of.keys.author, said);
+        let item = builders::checkpoint(&self.network, &self.online, of.keys.author, said);
         self.sign_as_bank(&item)
     }
 
@@ -139,7 +141,7 @@ impl World {
 
     /// Signs an arbitrary log entry and records that it was persisted, then sent.
     pub(crate) fn sign(&mut self, by: &Keys, draft: &Draft, plaintext: &[u8]) -> SignedEntry {
-        let made = making::entry(&self.network, by, &self.bank_sealing, draft, plaintext, None);
+        let made = builders::entry(&self.network, by, &self.bank_sealing, draft, plaintext, None);
         self.note(&made);
         made
     }
@@ -155,7 +157,7 @@ impl World {
     /// Signs the payer's next payment under grant serial 1 and advances its log.
     pub(crate) fn pay(&mut self, payer: &mut Person, payee: &Person, amount: u64) -> SignedEntry {
         let draft = payer.next(1, amount);
-        let made = self.sign(&payer.keys, &draft, &making::payment(payee.keys.author));
+        let made = self.sign(&payer.keys, &draft, &builders::payment(payee.keys.author));
         payer.advance_log(&draft, &made);
         made
     }
@@ -174,7 +176,7 @@ impl World {
         freezes_epoch: u32,
     ) {
         let (network, sealing) = (self.network, self.bank_sealing);
-        let receipt = making::receipt(&network, &by.keys, &sealing, of, verdict, freezes_epoch);
+        let receipt = builders::receipt(&network, &by.keys, &sealing, of, verdict, freezes_epoch);
         self.arrive(&receipt);
     }
 

@@ -3,8 +3,8 @@
 
 use super::super::node::{Node, until};
 use super::super::{Guest, Observations};
-use crate::town::answers::{Audit, Books};
 use crate::town::process::{Process, first_listening};
+use crate::town::responses::{Audit, Books};
 use anyhow::{Context, Result, ensure};
 use std::collections::BTreeSet;
 

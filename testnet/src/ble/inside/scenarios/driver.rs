@@ -2,7 +2,7 @@
 //! minimum achievable latency, and the share of raw throughput that the link layer reaches.
 
 use super::super::{Guest, Observations, restart_bluetoothd};
-use super::air::EXPERIMENTAL_CONFIG;
+use super::advertising::EXPERIMENTAL_CONFIG;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::process::{Command, Stdio};

@@ -3,8 +3,8 @@
 
 use super::{BOXES, Namespaces, Phone, admin, invite};
 use crate::until;
-use hundi_testnet::harness::counter::Counter;
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::Counter;
 use hundi_testnet::harness::village::VillageBox;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::process::{Process, run_json};

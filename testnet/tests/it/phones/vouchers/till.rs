@@ -5,8 +5,8 @@ use super::super::village::{BOXES, Namespaces};
 use super::super::{request_payment, wait_until_cached};
 use super::{balance, scan};
 use hundi_testnet::harness::browser::{Driver, Window};
-use hundi_testnet::harness::counter::{Counter, PHONE};
-use hundi_testnet::harness::road::Road;
+use hundi_testnet::harness::tcp_proxy::Road;
+use hundi_testnet::harness::test_bank::{Counter, PHONE};
 use hundi_testnet::harness::village::VillageBox;
 use serde_json::{Value, json};
 

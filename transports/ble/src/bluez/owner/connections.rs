@@ -8,8 +8,8 @@ use tokio::time::sleep;
 
 use crate::bluez::bearer::Bearer;
 use crate::bluez::limits::FLUSH_DELAY;
-use crate::bluez::note::{Attempt, TaskEvent};
 use crate::bluez::owner::Owner;
+use crate::bluez::task_event::{Attempt, TaskEvent};
 use crate::bluez::{address, server};
 
 /// An outgoing connection attempt in progress.

@@ -1,0 +1,228 @@
+//! Routing of incoming link messages to the engine's components, and of the results back to the
+//! links.
+
+use super::Engine;
+use super::ingest::OfferContext;
+use crate::input::{LinkId, LinkKind, Source};
+use crate::limits::VILLAGE_AUTHORS_MAX;
+use crate::links::{Link, PeerMessage};
+use crate::mailbox::Mailbox;
+use crate::mesh_state::MeshState;
+use crate::message::Message;
+use crate::output::{Payload, Published};
+use crate::step::Step;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::offer::Offer;
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
+use hundi_ledger::sync::Out;
+
+impl Engine {
+    /// Handles a new link: authenticates this device, starts a sync session and re-offers
+    /// unanswered payments.
+    pub(super) fn link_up(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        handshake_hash: [u8; 32],
+        initiator: bool,
+        kind: LinkKind,
+    ) {
+        let link = Link::new(step.now_ms, handshake_hash, initiator, kind);
+        if !self.links.add_link(step, self.relay.replica(), id, link) || kind == LinkKind::Payment {
+            return;
+        }
+        let wallet = self.wallet.as_ref().filter(|_| self.config.prove_links);
+        if let Some(prove) = wallet.and_then(|it| it.prove(&handshake_hash, initiator)) {
+            step.send(id, Payload::Message(Message::Prove(prove).encode()));
+        }
+        self.start_session(step, id);
+        // A village hub gets the offers later, once it has authenticated.
+        let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
+        for offer in wallet.unanswered_offers(self.relay.replica(), step) {
+            step.send(id, Payload::Message(offer));
+        }
+    }
+
+    fn offer_settled(&self, step: &mut Step<'_>, id: LinkId, payee: AuthorId) {
+        let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
+        for offer in wallet.settled_offers(self.relay.replica(), step, payee) {
+            step.send(id, Payload::Message(offer));
+        }
+    }
+
+    pub(super) fn start_session(&mut self, step: &mut Step<'_>, id: LinkId) {
+        let outs = self.links.start_session(step, self.relay.replica(), id);
+        self.choose_offers(step, id);
+        self.run_session_outputs(step, id, outs);
+    }
+
+    pub(super) fn send_notification(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        items: Vec<Vec<u8>>,
+    ) -> Option<u64> {
+        let (told, outs) = self.links.send_notification(step, self.relay.replica(), id, items)?;
+        self.run_session_outputs(step, id, outs);
+        Some(told)
+    }
+
+    pub(super) fn handle_message(&mut self, step: &mut Step<'_>, id: LinkId, bytes: &[u8]) {
+        match self.links.handle_message(step, self.relay.replica(), id, bytes) {
+            Some(PeerMessage::Session(outs)) => self.run_session_outputs(step, id, outs),
+            Some(PeerMessage::Item(item)) => self.ingest_from_link(step, id, &item),
+            Some(PeerMessage::Skipped { item, is_early })
+                if is_early || self.pays_this_device(step, &item) =>
+            {
+                self.ingest_from_link(step, id, &item);
+            }
+            Some(PeerMessage::Offer(offer)) => self.handle_offer(step, id, offer),
+            Some(PeerMessage::Mailbox(posted)) => self.handle_mailbox_request(step, id, posted),
+            Some(PeerMessage::Proved(author)) => {
+                self.send_card_if_paying(step, author);
+                self.offer_settled(step, id, author);
+                self.watch_neighbours(step);
+            }
+            Some(PeerMessage::Village) => {
+                // Sync sessions do not carry the enrolment grant of a guest or of a device from
+                // another village, so send it directly.
+                if let Some(own) = self.own_author().filter(|_| self.config.prove_links) {
+                    step.send(id, Payload::Item(Key::Grant(own, Serial::ENROLMENT)));
+                }
+                self.start_session(step, id);
+            }
+            Some(PeerMessage::Restored(at)) if at != self.mesh_state.resubmitted_for => {
+                self.links.sync_soon(step.now_ms, id);
+            }
+            Some(PeerMessage::Card { payer, sealed }) => {
+                let card = self.wallet.as_ref().and_then(|it| it.open_card(&payer, &sealed));
+                card.into_iter().for_each(|card| _ = self.ingest(step, &card, Source::Local));
+            }
+            Some(PeerMessage::NotNow { entry, reason }) => {
+                self.with_wallet(step, |wallet, step, replica| {
+                    wallet.handle_deferral(step, replica, &entry, reason);
+                });
+                if let Some(payee) = self.web_wallet_at(id) {
+                    self.with_mailbox(step, |mailbox, context| {
+                        mailbox.handle_deferral(context, payee, entry, reason)
+                    });
+                }
+            }
+            None | Some(PeerMessage::Skipped { .. } | PeerMessage::Restored(_)) => {}
+        }
+        self.choose_offers(step, id);
+    }
+
+    /// Selects what the session offers, as soon as its peer is known to be a gateway or from
+    /// another village.
+    fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
+        if self.links.needs_offers(id) {
+            self.links.select_offers(step, self.relay.replica(), id, &self.own_keys());
+        }
+    }
+
+    fn watch_neighbours(&mut self, step: &mut Step<'_>) {
+        let villagers = self.mailbox.iter().flat_map(Mailbox::villagers);
+        self.links.watch_neighbours(step, self.relay.replica(), villagers);
+    }
+
+    /// Executes the outputs of a sync session, in order.
+    fn run_session_outputs(&mut self, step: &mut Step<'_>, id: LinkId, outs: Vec<Out>) {
+        for out in outs {
+            match out {
+                Out::Send(message) => self.links.send_turn(step, id, message),
+                Out::SendItem(key) => {
+                    self.links.mark_busy(id);
+                    let is_own = self.is_own(&key);
+                    self.links.send_item(step, self.relay.replica(), id, key, is_own);
+                }
+                Out::Received(item) => {
+                    self.links.mark_busy(id);
+                    self.ingest_from_link(step, id, &item);
+                }
+                Out::Done { in_sync } => self.session_done(step, id, in_sync),
+            }
+        }
+    }
+
+    /// Finishes a sync session: records which payments the peer now carries, pushes items that
+    /// sessions omit, and renews the offline limit if due.
+    fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
+        let (replica, was_met) = (self.relay.replica(), self.links.has_synced(id));
+        let own_bank = self.own_author().filter(|_| in_sync).map(|own| own.bank);
+        if let Some(bank) = own_bank.filter(|_| self.links.has_all_alerts(replica, id)) {
+            let alerts_as_of = Some(replica.bank_time(bank)).filter(|time| *time > 0);
+            self.mesh_state.update(step, MeshState { alerts_as_of, ..self.mesh_state });
+        }
+        let compared = self.links.session_done(step, replica, id, in_sync);
+        let peer = self.links.proven_peer(replica, id);
+        if let Some(peer) = peer.filter(|_| !compared.is_empty()) {
+            self.with_wallet(step, |wallet, step, replica| {
+                wallet.record_carrier(step, replica, peer, &compared);
+            });
+        }
+        if self.links.is_scoped_to_self(id) {
+            self.push_to_bank(step, id);
+            self.watch_neighbours(step);
+        } else {
+            self.links.push(step, self.relay.replica(), id, &self.own_keys());
+        }
+        if !was_met {
+            self.flush_box_messages(step, id);
+            if self.links.has_village() {
+                self.watch_neighbours(step);
+            }
+        }
+        self.plan_evictions(step, VILLAGE_AUTHORS_MAX);
+        let is_gateway = self.links.is_gateway(id);
+        self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
+    }
+
+    /// Pushes this device's undelivered items to a gateway. After a bank restore, these include
+    /// every retained payment, one batch per session. The session after the last batch confirms
+    /// delivery.
+    fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
+        let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
+        let mut own: BTreeSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();
+        let restore = self.links.announced_restore(id);
+        let restore = restore.filter(|at| *at != self.mesh_state.resubmitted_for);
+        own.extend(restore.iter().flat_map(|_| wallet.kept_keys()));
+        match (self.links.push(step, replica, id, &own), restore) {
+            (true, Some(_)) => self.links.sync_soon(step.now_ms, id),
+            (false, Some(resubmitted_for)) => {
+                self.mesh_state.update(step, MeshState { resubmitted_for, ..self.mesh_state });
+            }
+            (_, None) => {}
+        }
+    }
+
+    fn ingest_from_link(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {
+        self.links.charge_download(step.now(), id, item);
+        let published = self.ingest(step, item, Source::Link(id));
+        self.links.answer_guest_entry(step, self.relay.replica(), id, item);
+        self.links.score_item(step, self.relay.replica(), id, published);
+    }
+
+    pub(super) fn ingest_offer(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        offer: &Offer,
+    ) -> Published {
+        for record in offer.records.iter() {
+            self.ingest_from_link(step, id, record);
+        }
+        let published = match Item::decode(&self.network(), &offer.entry) {
+            Ok(entry @ Item::Entry(_)) => {
+                let how = OfferContext { offered: true, previous: offer.previous.clone() };
+                self.ingest_item(step, entry, how, Source::Link(id))
+            }
+            _ => Published::Invalid,
+        };
+        self.links.score_item(step, self.relay.replica(), id, published);
+        published
+    }
+}

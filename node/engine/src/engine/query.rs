@@ -1,0 +1,239 @@
+//! Read-only queries of device state. `shelf` has the same meaning as in [`Engine::handle`].
+
+use super::Engine;
+use crate::input::LinkId;
+use crate::links::Peer;
+use crate::mailbox::Mailbox;
+use crate::step::View;
+use crate::wallet::{Balance, PaymentView, Wallet, named_grant};
+use alloc::collections::BTreeSet;
+use alloc::string::String;
+use alloc::vec::Vec;
+use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::grant::Grant;
+use hundi_ledger::replica::author::Author;
+use hundi_ledger::replica::{Key, Replica, Shelf};
+
+/// A snapshot of the engine's state, from [`Engine::status`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Status {
+    /// This device's identity, or `None` if it has no wallet.
+    pub author: Option<AuthorId>,
+    /// Whether the wallet has permanently stopped signing. See [`crate::Event::Stopped`].
+    pub stopped: bool,
+    /// Whether a write to the store has failed, which halts the engine.
+    pub failed: bool,
+    /// The numbers of the last write batch issued and of the last one acknowledged as durable.
+    pub persists: (u64, u64),
+    /// The digest of the replicated core. See [`Engine::digest`].
+    pub digest: Hash,
+    /// Number of known authors.
+    pub authors: usize,
+    /// Number of entries in the replicated core.
+    pub entries: usize,
+    /// Number of entries and receipts in the best-effort cache.
+    pub cached: usize,
+    /// The authors against whom a double-spend proof is held.
+    pub proven: Vec<AuthorId>,
+    /// Number of stored bank faults. See [`crate::Event::BankFault`].
+    pub faults: usize,
+    /// Number of open links.
+    pub links: usize,
+}
+
+impl Engine {
+    /// Returns the identity that this device signs as, or `None` if it has no wallet.
+    pub fn own_author(&self) -> Option<AuthorId> {
+        self.wallet.as_ref().map(Wallet::author)
+    }
+
+    pub(super) fn network(&self) -> NetworkId {
+        self.replica().network()
+    }
+
+    /// Returns an author's records, reading them from `shelf` if necessary, or `None` if the author
+    /// is unknown.
+    pub fn author(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<&Author> {
+        self.replica().author(author, &self.view(shelf))
+    }
+
+    /// Returns the item store as the engine sees it, for use with [`Engine::replica`].
+    ///
+    /// The view adds writes that are not durable yet to `shelf`. When listing an author's items, it
+    /// omits the entries that only the wallet retains.
+    pub fn view<'a>(&'a self, shelf: &'a dyn Shelf) -> impl Shelf + 'a {
+        View { network: self.network(), shelf, stored: &self.stored }
+    }
+
+    /// Returns the replica, which indexes all items that this node holds. Use [`Engine::author`] to
+    /// read one author's records.
+    pub fn replica(&self) -> &Replica {
+        self.relay.replica()
+    }
+
+    /// Returns the digest of the replicated core. Two nodes have equal digests exactly when their
+    /// cores are equal.
+    pub fn digest(&self) -> Hash {
+        self.replica().digest()
+    }
+
+    /// Returns a snapshot of the engine's state.
+    pub fn status(&self) -> Status {
+        Status {
+            author: self.own_author(),
+            stopped: self.wallet.as_ref().is_some_and(Wallet::is_stopped),
+            failed: self.failed,
+            persists: (self.last, self.durable),
+            digest: self.digest(),
+            authors: self.replica().authors().len(),
+            entries: self.replica().entries_len(),
+            cached: self.replica().cached_len(),
+            proven: self.replica().proven().copied().collect(),
+            faults: self.relay.faults(),
+            links: self.links.len(),
+        }
+    }
+
+    /// Returns the keys of all items that this node holds, in dependency order, so that another
+    /// node can import them with [`crate::ask::Publish`].
+    pub fn keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
+        let mut keys = Vec::new();
+        let trust = self.replica().trust();
+        keys.extend(trust.certificates().map(|held| Key::Certificate(held.bank, held.number)));
+        self.replica().for_each_author(&self.view(shelf), |id, author| {
+            keys.extend(author.grants().map(|grant| Key::Grant(*id, grant.serial)));
+            keys.extend(author.checkpoint().map(|_| Key::Checkpoint(*id)));
+            keys.extend(author.freeze().map(|_| Key::Freeze(*id)));
+            keys.extend(author.proof().map(|_| Key::Proof(*id)));
+            keys.extend(author.entries().map(|claim| Key::Entry(*id, claim.id)));
+            keys.extend(author.cached().map(|claim| Key::Entry(*id, claim.id)));
+        });
+        keys.extend(self.replica().receipts().map(|(signer, id)| Key::Receipt(*signer, *id)));
+        let held: BTreeSet<Key> = keys.iter().copied().collect();
+        let wallet = self.wallet.iter();
+        let own: BTreeSet<Key> = wallet
+            .flat_map(|wallet| wallet.own_keys().into_iter().chain(wallet.kept_keys()))
+            .collect();
+        keys.extend(own.difference(&held));
+        let banks = &trust.network().definition().banks;
+        let told = banks.iter().filter(|bank| self.replica().bulletin(bank.number).is_some());
+        keys.extend(told.map(|bank| Key::Bulletin(bank.number)));
+        keys
+    }
+
+    /// Returns the keys of the entries in the replicated core that their banks have not decided
+    /// yet.
+    pub fn undecided_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
+        let (replica, view, mut keys) = (self.replica(), self.view(shelf), Vec::new());
+        for (id, _) in replica.undecided() {
+            let author = replica.peek(id, &view);
+            keys.extend(author.iter().flat_map(|it| it.entries()).map(|it| Key::Entry(*id, it.id)));
+        }
+        keys
+    }
+
+    /// Returns whether this node is a village hub (box), which accepts [`crate::LinkKind::Post`]
+    /// links from web wallets.
+    pub fn is_box(&self) -> bool {
+        self.mailbox.is_some()
+    }
+
+    /// Returns the number of payments waiting in this hub's mailbox for their payees.
+    pub fn letters_waiting(&self) -> usize {
+        self.mailbox.as_ref().map_or(0, Mailbox::waiting)
+    }
+
+    /// Returns the peers of all open links.
+    pub fn peers(&self) -> Vec<Peer> {
+        self.links.peers(self.replica())
+    }
+
+    /// Returns the peer of a link, or `None` if the link is not open.
+    pub fn peer(&self, link: LinkId) -> Option<Peer> {
+        self.links.peer(self.replica(), link)
+    }
+
+    /// Returns whether a payment request of this device can still be paid at `now` (Unix seconds):
+    /// it is not expired or withdrawn, and is either reusable or unpaid.
+    pub fn awaits_payment(&self, request: &RequestId, now: u32) -> bool {
+        self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_payment(request, now))
+    }
+
+    /// Returns the amount of a payment request of this device, or zero if the payer chooses the
+    /// amount. Returns `None` if the request is unknown, paid or withdrawn.
+    pub fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
+        self.wallet.as_ref()?.unpaid_amount(request)
+    }
+
+    /// Returns the sequence number of the newest outgoing payment that is still waiting for its
+    /// payee's receipt, if any.
+    pub fn awaits_answer(&self) -> Option<u32> {
+        self.wallet.as_ref()?.awaits_answer()
+    }
+
+    /// Returns the wallet's balance at `now` (Unix seconds), or `None` if there is no wallet.
+    pub fn balance(&self, now: u32, shelf: &dyn Shelf) -> Option<Balance> {
+        Some(self.wallet.as_ref()?.balance(self.replica(), &self.view(shelf), now))
+    }
+
+    /// Returns every entry that the wallet has signed or received, newest first.
+    pub fn history(&self, shelf: &dyn Shelf) -> Vec<PaymentView> {
+        let wallet = self.wallet.as_ref();
+        wallet.map(|wallet| wallet.history(self.replica(), &self.view(shelf))).unwrap_or_default()
+    }
+
+    /// Returns the history record of the entry `id`, if the wallet has signed or received it.
+    pub fn payment(&self, id: &Hash, shelf: &dyn Shelf) -> Option<PaymentView> {
+        self.wallet.as_ref()?.payment(self.replica(), &self.view(shelf), id)
+    }
+
+    /// Returns an author's bank-verified name, if this device knows it.
+    pub fn name_of(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<String> {
+        self.name_record(author, shelf)?.display_name.as_deref().map(String::from)
+    }
+
+    /// Returns the bank-signed record of an author's name: a name card, or a named grant from an
+    /// earlier release.
+    pub fn name_record(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<Signed<Grant>> {
+        match &self.wallet {
+            Some(wallet) => wallet.name_record(self.replica(), &self.view(shelf), author),
+            None => named_grant(self.replica(), &self.view(shelf), author),
+        }
+    }
+
+    /// Returns the keys of the sent and received payments that the bank has already decided. The
+    /// wallet retains them until their claim period ends, in case the bank loses them.
+    pub fn kept_keys(&self) -> impl Iterator<Item = Key> {
+        self.wallet.iter().flat_map(Wallet::kept_keys)
+    }
+
+    /// Returns the offer message for an outgoing payment, or `None` once its payee has answered.
+    ///
+    /// Send it as the first message on a [`crate::LinkKind::Payment`] link, and only after every
+    /// write issued so far is durable.
+    pub fn offer_of(&self, id: &Hash, shelf: &dyn Shelf) -> Option<Vec<u8>> {
+        self.wallet.as_ref()?.private_offer_of(self.replica(), &self.view(shelf), id)
+    }
+
+    pub(super) fn offer(&self, shelf: &dyn Shelf, id: &Hash) -> Option<Vec<u8>> {
+        self.wallet.as_ref()?.offer_of(self.replica(), shelf, id)
+    }
+
+    /// Returns the messages that hand a payment to the other party without a network link, for
+    /// example by QR code. The least often needed come last.
+    ///
+    /// - For an outgoing payment without a receipt: the bare offer, then its supporting records.
+    /// - For an incoming payment: this device's receipt, then the bank's checkpoint if the payment
+    ///   is decided.
+    ///
+    /// Returns `None` if there is nothing to hand over.
+    ///
+    /// The other party publishes the items among the messages, which begin with
+    /// [`hundi_ledger::sync::TAG_ITEM`], and inputs the first message on a
+    /// [`crate::LinkKind::Payment`] link.
+    pub fn handover_of(&self, id: &Hash, shelf: &dyn Shelf) -> Option<Vec<Vec<u8>>> {
+        self.wallet.as_ref()?.handover_of(self.replica(), &self.view(shelf), id)
+    }
+}

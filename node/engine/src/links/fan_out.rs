@@ -1,0 +1,193 @@
+//! Fan-out limiting for gateways with many connected phones.
+//!
+//! The phones that most recently connected or delivered new items are in the *front* set and are
+//! served like any link. The rest (the *crowd*) stay connected and continue their sessions, but are
+//! pushed only items that concern them. Their bank notifies them of incoming payments. A phone that
+//! syncs only its own records needs nothing else, and joins the crowd after its first session. The
+//! cost of a payment is therefore independent of the number of phones.
+
+use super::{Link, Links};
+use crate::input::{LinkId, LinkKind};
+use crate::limit_counters::Cap;
+use crate::limits::CROWD_STRANGERS_MAX;
+use crate::output::{CloseReason, Output};
+use crate::step::Step;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::replica::{Key, Replica};
+
+/// All open links, split into the fully served front set and the crowd.
+#[derive(Default)]
+pub(super) struct LinkTable {
+    /// The fully served links. Only a gateway has any others.
+    pub(super) front: BTreeMap<LinkId, Link>,
+    crowd: BTreeMap<LinkId, Link>,
+    /// Index of the crowd's links by authenticated key.
+    keys: BTreeSet<(AuthorId, LinkId)>,
+    /// Crowd links to evict first: those without a certified key, or whose key has a newer link.
+    strangers: BTreeSet<LinkId>,
+    /// Index of links by the authors that they subscribe to.
+    pub(super) followers: BTreeSet<(AuthorId, LinkId)>,
+}
+
+impl LinkTable {
+    pub(super) fn len(&self) -> usize {
+        self.front.len() + self.crowd.len()
+    }
+
+    pub(super) fn get(&self, id: &LinkId) -> Option<&Link> {
+        self.front.get(id).or_else(|| self.crowd.get(id))
+    }
+
+    pub(super) fn get_mut(&mut self, id: &LinkId) -> Option<&mut Link> {
+        self.front.get_mut(id).or_else(|| self.crowd.get_mut(id))
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = (&LinkId, &Link)> {
+        self.front.iter().chain(&self.crowd)
+    }
+
+    pub(super) fn remove(&mut self, id: &LinkId) -> Option<Link> {
+        let link = self.front.remove(id).or_else(|| self.crowd.remove(id))?;
+        self.strangers.remove(id);
+        if let Some(author) = link.proven {
+            self.keys.remove(&(author, *id));
+        }
+        Some(link)
+    }
+
+    /// Removes a link and its subscriptions.
+    pub(super) fn close(&mut self, id: &LinkId) {
+        for author in self.remove(id).iter().flat_map(|link| link.follows.keys()) {
+            self.followers.remove(&(*author, *id));
+        }
+    }
+
+    /// Returns the links that are authenticated as `author`.
+    pub(super) fn proved_by(&self, author: AuthorId) -> Vec<LinkId> {
+        let front = self.front.iter().filter(|(_, link)| link.proven == Some(author));
+        front.map(|(id, _)| *id).chain(self.crowd_links(author)).collect()
+    }
+
+    /// Returns the crowd links to which a new item must be pushed.
+    pub(super) fn concerned(&self, key: &Key) -> Vec<LinkId> {
+        match key {
+            Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => {
+                self.crowd.keys().copied().collect()
+            }
+            Key::Grant(author, _) | Key::Checkpoint(author) => {
+                let following = links_of(&self.followers, *author);
+                self.crowd_links(*author)
+                    .chain(following.filter(|id| self.crowd.contains_key(id)))
+                    .collect()
+            }
+            Key::Receipt(..) | Key::Entry(..) => Vec::new(),
+        }
+    }
+
+    /// Returns all front links, and the `count` crowd links that most recently connected or
+    /// delivered a new item.
+    pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
+        let mut crowd: Vec<_> =
+            self.crowd.iter().map(|(id, link)| (Reverse(link.last_useful), *id)).collect();
+        if crowd.len() > count {
+            crowd.select_nth_unstable(count);
+        }
+        self.front.keys().copied().chain(crowd.into_iter().take(count).map(|(_, id)| id)).collect()
+    }
+
+    fn crowd_links(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {
+        links_of(&self.keys, author)
+    }
+}
+
+fn links_of(
+    index: &BTreeSet<(AuthorId, LinkId)>,
+    author: AuthorId,
+) -> impl Iterator<Item = LinkId> {
+    index.range((author, LinkId(0))..=(author, LinkId(u64::MAX))).map(|(_, id)| *id)
+}
+
+impl Links {
+    /// Demotes the least recently useful phone to the crowd, evicting a crowd link if necessary.
+    /// Returns false if no phone can be demoted.
+    pub(super) fn demote_least_useful(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
+        let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
+        let last = phones.min_by_key(|(_, link)| link.last_useful).map(|(id, _)| *id);
+        last.is_some_and(|id| self.crowd_max > 0 && self.join_crowd(step, replica, id))
+    }
+
+    /// Returns whether the peer is a customer's phone that syncs only its own records.
+    pub(super) fn is_passive(&self, replica: &Replica, id: LinkId) -> bool {
+        let is_scoped = |link: &Link| {
+            link.kind == LinkKind::Bank && link.peer.is_some_and(|peer| peer.is_scoped)
+        };
+        self.links.get(&id).is_some_and(is_scoped)
+            && self.is_filtered(replica, id)
+            && self.honest_peer(replica, id).is_some()
+    }
+
+    /// Demotes a phone that syncs only its own records, if the crowd has room.
+    pub(super) fn demote_if_passive(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
+        if self.links.front.contains_key(&id)
+            && self.links.crowd.len() < self.crowd_max
+            && self.is_passive(replica, id)
+        {
+            self.join_crowd(step, replica, id);
+        }
+    }
+
+    fn join_crowd(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) -> bool {
+        let is_stranger = self.honest_peer(replica, id).is_none();
+        let served = &mut self.links;
+        let Some(mut link) = served.front.remove(&id) else { return false };
+        link.offered.clear();
+        served.strangers.extend(is_stranger.then_some(id));
+        if let Some(author) = link.proven {
+            let before: Vec<LinkId> = served.crowd_links(author).collect();
+            served.strangers.extend(before);
+            served.keys.insert((author, id));
+        }
+        served.crowd.insert(id, link);
+        self.trim_crowd(step, replica);
+        true
+    }
+
+    /// Closes crowd links until the crowd is within its limits.
+    fn trim_crowd(&mut self, step: &mut Step<'_>, replica: &Replica) {
+        while self.links.crowd.len() > self.crowd_max
+            || self.links.strangers.len() > CROWD_STRANGERS_MAX
+        {
+            let stranger = self.links.strangers.pop_first();
+            // The peer may have been certified since its demotion, or its duplicate link may have
+            // closed.
+            let is_only = |author| self.links.crowd_links(author).nth(1).is_none();
+            if stranger.is_some_and(|id| self.honest_peer(replica, id).is_some_and(is_only)) {
+                continue;
+            }
+            let Some(gone) = stranger.or_else(|| self.links.crowd.keys().next().copied()) else {
+                return;
+            };
+            self.links.close(&gone);
+            step.limit_reached(Cap::Crowd);
+            step.emit(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
+        }
+    }
+
+    /// Reinserts a removed link into the front set. If that overflows, the least recently useful
+    /// phone is demoted.
+    pub(super) fn promote(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        link: Link,
+    ) {
+        self.links.front.insert(id, link);
+        if self.links.front.len() > self.links_max {
+            self.demote_least_useful(step, replica);
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Browser test of external payments in a sandbox: a customer exchanges currency, and two admins
+//! resolve a payout whose outcome is unknown.
+
+use super::{SCREEN, click_link};
+use crate::phones::save_screenshot;
+use hundi_testnet::harness::browser::{Driver, Window};
+use hundi_testnet::harness::test_bank::PHONE;
+use hundi_testnet::town::paths::{self, Binaries};
+use hundi_testnet::town::process::run_json;
+use serde_json::{Value, json};
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use tempfile::TempDir;
+
+/// Script that drops the first successful response to an external payment, and records the
+/// idempotency keys of that request and later ones.
+const LOSE_RESPONSE: &str = "
+    const original = fetch;
+    window.keys = [];
+    window.fetch = async (path, request) => {
+        const response = await original(path, request);
+        const isRecorded = path === '/v1/external-payments' && (response.ok || keys.length > 0);
+        if (isRecorded && keys.push(request.headers['idempotency-key']) === 1) throw new TypeError();
+        return response;
+    };";
+
+struct Sandbox {
+    child: Child,
+    ready: Value,
+    _dir: TempDir,
+}
+
+impl Sandbox {
+    fn start() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let mut command = Command::new(Binaries::find().unwrap().gateway);
+        command.args(["--json", "sandbox", "--public", "127.0.0.1:0", "--page"]);
+        command.arg(paths::page().unwrap()).env("TMPDIR", dir.path());
+        let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let mut sandbox = Self { child, ready: Value::Null, _dir: dir };
+        let mut lines = BufReader::new(sandbox.child.stdout.as_mut().unwrap()).lines();
+        let ready = lines.find_map(|it| it.ok().filter(|it| it.contains("api_key"))).unwrap();
+        sandbox.ready = serde_json::from_str(&ready).unwrap();
+        sandbox
+    }
+
+    fn run(&self, args: &[&str]) -> Value {
+        let dir = Path::new(self.ready["dir"].as_str().unwrap());
+        run_json(&Binaries::find().unwrap().gateway, dir, args).unwrap()
+    }
+
+    fn admin<'d>(&self, driver: &'d Driver, login: &str) -> Window<'d> {
+        let added = self.run(&["staff", "add", login, "--name", login, "--role", "admin"]);
+        let window = driver.open(SCREEN, false).unwrap();
+        window.go(added["url"].as_str().unwrap()).unwrap();
+        window.write("input[type=password]", "correct horse battery").unwrap();
+        window.press("Save and log in").unwrap();
+        window.sees("Your tasks").unwrap();
+        window
+    }
+}
+
+impl Drop for Sandbox {
+    fn drop(&mut self) {
+        drop((self.child.kill(), self.child.wait()));
+    }
+}
+
+/// Posts to the customer API with the portal's session.
+fn post(window: &Window<'_>, path: &str, body: &Value) -> Value {
+    let script = format!(
+        "const request = new XMLHttpRequest();
+         request.open('POST', {path:?}, false);
+         request.setRequestHeader('authorization', 'Bearer ' + localStorage['counter.token']);
+         request.setRequestHeader('content-type', 'application/json');
+         if ({path:?} !== '/v1/quotes') request.setRequestHeader('idempotency-key', 'payout');
+         request.send(JSON.stringify({body}));
+         return JSON.parse(request.responseText)"
+    );
+    window.run(&script).unwrap()
+}
+
+/// Presses the exchange page's main button until `text` appears. On a slow machine, quotes may
+/// expire and need extra presses.
+fn exchange_until(window: &Window<'_>, text: &str) {
+    let script = format!(
+        "if (document.body.innerText.includes({text:?})) return true;
+         document.querySelector('.wide-first .do')?.click(); return false"
+    );
+    window.until(|| Ok(window.run(&script)? == true), text).unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn exchange_retries_safely_and_admins_resolve_unknown_payout() {
+    let (bank, driver) = (Sandbox::start(), Driver::start().unwrap());
+    let amina = driver.open(PHONE, false).unwrap();
+    amina.go(&format!("{}/counter", bank.ready["url"].as_str().unwrap())).unwrap();
+    amina.write("#phone", "amina@demo.com").unwrap();
+    amina.write("#password", "password123").unwrap();
+    amina.press("Log in").unwrap();
+    click_link(&amina, "Exchange currency");
+    amina.write("#sum", "2500").unwrap();
+    amina.press("See the rate").unwrap();
+    amina.sees("2.5%, included").unwrap();
+    save_screenshot(&amina, "portal-quote");
+
+    // The simulated provider leaves a payout of 15.00 pending. Advancing the clock by two hours
+    // also expires the quote on the screen.
+    let payout = json!({
+        "type": "withdrawal", "amount_minor": 1_500, "bank": "044", "account_number": "0690000031",
+    });
+    let quote = post(&amina, "/v1/quotes", &payout);
+    let payout = post(&amina, "/v1/external-payments", &json!({ "quote": quote["id"] }));
+    assert_eq!(payout["status"], "pending", "{payout}");
+    bank.run(&["advance-clock", "2h"]);
+    amina.run(LOSE_RESPONSE).unwrap();
+    amina.run("document.querySelector('.wide-first .do').click()").unwrap();
+    amina.sees("The rate expired, so nothing was exchanged").unwrap();
+    exchange_until(&amina, "it is exchanged only once");
+    amina.press("Try again").unwrap();
+    amina.sees("Exchanged").unwrap();
+    assert_eq!(amina.run("return keys.length === 2 && keys[0] === keys[1]").unwrap(), true);
+    click_link(&amina, "Done");
+    amina.sees("47,474.25").unwrap();
+
+    let (meera, ravi) = (bank.admin(&driver, "meera"), bank.admin(&driver, "ravi"));
+    click_link(&meera, "external payment has an unknown outcome");
+    click_link(&meera, "ADA OKAFOR");
+    meera.press("Ask the provider again").unwrap();
+    meera.sees("Asked at").unwrap();
+    meera.sees("no conversion").unwrap();
+
+    amina.run(&format!("location.hash = '#/payment/' + {}", payout["id"])).unwrap();
+    amina.sees("Do not pay again").unwrap();
+    assert_eq!(amina.run("return document.querySelectorAll('main button').length").unwrap(), 0);
+
+    click_link(&meera, "Resolve payment");
+    meera.sees("pays twice").unwrap();
+    meera.run("document.querySelectorAll('input[type=radio]')[1].click()").unwrap();
+    meera.write("#field-why", "Ticket 4411").unwrap();
+    meera.press("Resolve payment").unwrap();
+    meera.sees("You can wait here").unwrap();
+    click_link(&ravi, "change request needs approval");
+    click_link(&ravi, "ADA OKAFOR: Failed");
+    for shown in ["Your decision", "15.00", "ADA OKAFOR · Access Bank 0690000031", "pays twice"] {
+        ravi.sees(shown).unwrap();
+    }
+    save_screenshot(&ravi, "desk-resolve");
+    ravi.press("Approve").unwrap();
+    ravi.sees("completed").unwrap();
+    amina.reload().unwrap();
+    amina.sees("The money is back on your account").unwrap();
+}
