@@ -24,4 +24,5 @@ pub use hundi_town::{demo, page, playground, town};
 pub use {
     faults::{chaos, power_cut},
     harness::{browser, camera, counter, road, village},
+    hundi_town::table,
 };

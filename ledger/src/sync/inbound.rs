@@ -4,7 +4,7 @@ use super::have::{self, queue_missing_bank_records};
 use super::message::{Banks, Bucket, Estimate, Message, OPEN_FORCE, Stream};
 use super::offer::OUTSIDE_BITS;
 use super::range::{self, Differences};
-use super::streams::StreamOutcome as Heard;
+use super::streams::StreamOutcome;
 use super::symbols::{Difference, Element, Symbol, sum};
 use super::terms::HeadMode;
 use super::vector::{Run, Vector, Want};
@@ -172,12 +172,12 @@ impl Session {
         self.receiver = receiver;
         self.charge_work(looks)?;
         match outcome {
-            Heard::Nothing | Heard::More => Ok(()),
-            Heard::TooMuch => {
+            StreamOutcome::Nothing | StreamOutcome::More => Ok(()),
+            StreamOutcome::TooMuch => {
                 self.fall_back(stream, replica);
                 Ok(())
             }
-            Heard::All(found) => {
+            StreamOutcome::All(found) => {
                 self.charge_work(looks)?;
                 self.handle_differences(stream, &found, replica, shelf);
                 Ok(())

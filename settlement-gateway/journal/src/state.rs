@@ -329,7 +329,7 @@ pub(crate) struct State {
     pub(crate) certificates: Vec<Vec<u8>>,
     pub(crate) books: Books,
     pub(crate) customers: BTreeMap<CustomerId, Customer>,
-    #[borsh(serialize_with = "found::serialize", deserialize_with = "found::deserialize")]
+    #[borsh(serialize_with = "hash_map::serialize", deserialize_with = "hash_map::deserialize")]
     pub(crate) authors: DeterministicMap<PublicKey, Arc<Author>>,
     /// Unfinished entries, all entries of double spenders, and those reloaded for the current call.
     pub(crate) entries: BTreeMap<Hash, EntryState>,

@@ -16,7 +16,7 @@ const RETRY_INTERVAL_MIN: Duration = Duration::from_millis(500);
 #[test]
 #[ignore = "quick: needs dbus"]
 fn incompatible_payee_is_retried_until_timeout() {
-    let name = "stand_in::central::incompatible_payee_is_retried_until_timeout";
+    let name = "mock_daemon::central::incompatible_payee_is_retried_until_timeout";
     run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         {
@@ -57,7 +57,7 @@ fn incompatible_payee_is_retried_until_timeout() {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn payee_scan_restarts_periodically() {
-    let name = "stand_in::central::payee_scan_restarts_periodically";
+    let name = "mock_daemon::central::payee_scan_restarts_periodically";
     run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         bluez.state.lock().unwrap().powered = true;
@@ -80,7 +80,7 @@ fn payee_scan_restarts_periodically() {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn only_connectable_advertisers_are_dialled() {
-    let name = "stand_in::central::only_connectable_advertisers_are_dialled";
+    let name = "mock_daemon::central::only_connectable_advertisers_are_dialled";
     run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         {
@@ -112,7 +112,7 @@ fn only_connectable_advertisers_are_dialled() {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn payment_aborts_pending_mesh_connect() {
-    run_on_private_bus("stand_in::central::payment_aborts_pending_mesh_connect", async {
+    run_on_private_bus("mock_daemon::central::payment_aborts_pending_mesh_connect", async {
         let bluez = Bluez::start().await;
         let asked = || bluez.state.lock().unwrap();
         asked().powered = true;

@@ -78,7 +78,7 @@ async fn up(events: &mut Events) -> LinkId {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn mesh_peers_and_payer_share_gatt_service() {
-    run_on_private_bus("stand_in::peripheral::mesh_peers_and_payer_share_gatt_service", async {
+    run_on_private_bus("mock_daemon::peripheral::mesh_peers_and_payer_share_gatt_service", async {
         let bluez = Bluez::start().await;
         bluez.state.lock().unwrap().powered = true;
         bluez.plug_in();
@@ -184,7 +184,7 @@ fn mesh_peers_and_payer_share_gatt_service() {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn old_advertisement_is_unregistered_before_next() {
-    let name = "stand_in::peripheral::old_advertisement_is_unregistered_before_next";
+    let name = "mock_daemon::peripheral::old_advertisement_is_unregistered_before_next";
     run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         bluez.state.lock().unwrap().powered = true;
@@ -217,7 +217,7 @@ fn old_advertisement_is_unregistered_before_next() {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn stop_during_registration_unregisters_advertisement() {
-    let name = "stand_in::peripheral::stop_during_registration_unregisters_advertisement";
+    let name = "mock_daemon::peripheral::stop_during_registration_unregisters_advertisement";
     run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         bluez.state.lock().unwrap().powered = true;

@@ -29,53 +29,57 @@ async fn wait_until_running(bluez: &Bluez) {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn driver_recovers_from_adapter_and_daemon_loss() {
-    run_on_private_bus("stand_in::recovery::driver_recovers_from_adapter_and_daemon_loss", async {
-        let name = "hci0".to_owned();
-        let (handle, mut events) = start(config()).unwrap();
-        assert_eq!(next(&mut events).await, Some(Event::Off(AdapterError::NoDaemon)));
-        let bluez = Bluez::start().await;
-        let (wanted, there) = (Some(name.clone()), Vec::new());
-        let missing = AdapterError::NoAdapter { wanted, there };
-        assert_eq!(next(&mut events).await, Some(Event::Off(missing)));
-        bluez.plug_in();
-        let off = AdapterError::PoweredOff { name: name.clone() };
-        assert_eq!(next(&mut events).await, Some(Event::Off(off.clone())));
-        bluez.set_powered(true);
-        assert_eq!(next(&mut events).await, on());
-        wait_until_running(&bluez).await;
-        bluez.set_powered(false);
-        assert_eq!(next(&mut events).await, Some(Event::Off(off)));
-        bluez.set_powered(true);
-        assert_eq!(next(&mut events).await, on());
-        wait_until_running(&bluez).await;
-        bluez.unplug();
-        let gone = next(&mut events).await;
-        assert!(matches!(gone, Some(Event::Off(AdapterError::Removed { .. }))), "{gone:?}");
-        let gone = next(&mut events).await;
-        assert!(matches!(gone, Some(Event::Off(AdapterError::NoAdapter { .. }))), "{gone:?}");
-        bluez.plug_in();
-        assert_eq!(next(&mut events).await, on());
-        // Restart the daemon quickly. No signal is sent, but all registrations are lost.
-        bluez.kill().await;
-        let bluez = Bluez::start_with_adapter().await;
-        let restarted = next(&mut events).await;
-        let Some(Event::Off(AdapterError::DaemonRestarted | AdapterError::NoDaemon)) = restarted
-        else {
-            panic!("{restarted:?}");
-        };
-        assert_eq!(next(&mut events).await, on());
-        wait_until_running(&bluez).await;
-        // Keep the daemon down until the driver notices.
-        bluez.kill().await;
-        let dead = next(&mut events).await;
-        assert_eq!(dead, Some(Event::Off(AdapterError::NoDaemon)));
-        let bluez = Bluez::start_with_adapter().await;
-        assert_eq!(next(&mut events).await, on());
-        bluez.hang();
-        assert_eq!(next(&mut events).await, Some(Event::Off(AdapterError::NoAnswer)));
-        handle.stop().await;
-        assert_eq!(next(&mut events).await, None);
-    });
+    run_on_private_bus(
+        "mock_daemon::recovery::driver_recovers_from_adapter_and_daemon_loss",
+        async {
+            let name = "hci0".to_owned();
+            let (handle, mut events) = start(config()).unwrap();
+            assert_eq!(next(&mut events).await, Some(Event::Off(AdapterError::NoDaemon)));
+            let bluez = Bluez::start().await;
+            let (wanted, there) = (Some(name.clone()), Vec::new());
+            let missing = AdapterError::NoAdapter { wanted, there };
+            assert_eq!(next(&mut events).await, Some(Event::Off(missing)));
+            bluez.plug_in();
+            let off = AdapterError::PoweredOff { name: name.clone() };
+            assert_eq!(next(&mut events).await, Some(Event::Off(off.clone())));
+            bluez.set_powered(true);
+            assert_eq!(next(&mut events).await, on());
+            wait_until_running(&bluez).await;
+            bluez.set_powered(false);
+            assert_eq!(next(&mut events).await, Some(Event::Off(off)));
+            bluez.set_powered(true);
+            assert_eq!(next(&mut events).await, on());
+            wait_until_running(&bluez).await;
+            bluez.unplug();
+            let gone = next(&mut events).await;
+            assert!(matches!(gone, Some(Event::Off(AdapterError::Removed { .. }))), "{gone:?}");
+            let gone = next(&mut events).await;
+            assert!(matches!(gone, Some(Event::Off(AdapterError::NoAdapter { .. }))), "{gone:?}");
+            bluez.plug_in();
+            assert_eq!(next(&mut events).await, on());
+            // Restart the daemon quickly. No signal is sent, but all registrations are lost.
+            bluez.kill().await;
+            let bluez = Bluez::start_with_adapter().await;
+            let restarted = next(&mut events).await;
+            let Some(Event::Off(AdapterError::DaemonRestarted | AdapterError::NoDaemon)) =
+                restarted
+            else {
+                panic!("{restarted:?}");
+            };
+            assert_eq!(next(&mut events).await, on());
+            wait_until_running(&bluez).await;
+            // Keep the daemon down until the driver notices.
+            bluez.kill().await;
+            let dead = next(&mut events).await;
+            assert_eq!(dead, Some(Event::Off(AdapterError::NoDaemon)));
+            let bluez = Bluez::start_with_adapter().await;
+            assert_eq!(next(&mut events).await, on());
+            bluez.hang();
+            assert_eq!(next(&mut events).await, Some(Event::Off(AdapterError::NoAnswer)));
+            handle.stop().await;
+            assert_eq!(next(&mut events).await, None);
+        },
+    );
 }
 
 /// If BlueZ was only unresponsive, it still holds the connection, and would report the device's
@@ -83,7 +87,7 @@ fn driver_recovers_from_adapter_and_daemon_loss() {
 #[test]
 #[ignore = "quick: needs dbus"]
 fn stale_connection_is_released_after_adapter_returns() {
-    let name = "stand_in::recovery::stale_connection_is_released_after_adapter_returns";
+    let name = "mock_daemon::recovery::stale_connection_is_released_after_adapter_returns";
     run_on_private_bus(name, async {
         let bluez = Bluez::start().await;
         bluez.state.lock().unwrap().powered = true;
