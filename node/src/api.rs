@@ -84,8 +84,7 @@ impl Identity {
     /// Returns the names by which phones can reach this village hub, given the node's listen
     /// addresses. Empty if the device is not a hub.
     fn box_names(&self, listens: &[SocketAddr]) -> Vec<BoxName> {
-        let hosts =
-            self.near.into_iter().flat_map(|near| phone_listener::hosts(phone_listener, listens));
+        let hosts = self.near.into_iter().flat_map(|near| phone_listener::hosts(near, listens));
         hosts.filter_map(|host| BoxName::new(&host.to_string(), &self.author).ok()).collect()
     }
 }

@@ -53,8 +53,7 @@ pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
 async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let RunArgs { network: args, scope_bits, village, near, near_anybody, framed_by } = args;
     let keys = device::keys(home)?;
-    let identity =
-        api::Identity { author: keys.author, sealing: keys.sealing.public(), phone_listener };
+    let identity = api::Identity { author: keys.author, sealing: keys.sealing.public(), near };
     let network = home.network()?;
     let config = Config {
         network: network.clone(),
@@ -66,8 +65,8 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
         reach: args.reach.filter(|it| *it != [EVERYBODY]).map(|it| it.into_iter().collect()),
         engine: hundi_engine::Config {
             scope_bits,
-            is_box: phone_listener.is_some(),
-            links: if phone_listener.is_some() { LINKS_MAX } else { LINKS },
+            is_box: near.is_some(),
+            links: if near.is_some() { LINKS_MAX } else { LINKS },
             ..hundi_engine::Config::default()
         },
         free_bytes_min: 0,
@@ -77,7 +76,7 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let membership = Membership::origin(home)?.map(open).transpose()?;
     let listener = open_api(args.api, membership.as_ref().and_then(Membership::page_port)).await?;
     let address = listener.local_addr().context("local API").map_err(Failure::lacks)?;
-    let phones = match phone_listener {
+    let phones = match near {
         Some(address) => Some(bind_phone_listener(address).await?),
         None => None,
     };

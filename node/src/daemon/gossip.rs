@@ -53,7 +53,7 @@ async fn run(transport: Handle, mut inbox: mpsc::Receiver<Gossip>, retries_max: 
             },
             () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
                 let Some(PendingPublish { bytes, retries_left, .. }) = pending.pop_front() else { continue };
-                (bytes, times)
+                (bytes, retries_left)
             }
         };
         let Err(error) = transport.publish(bytes.clone()).await else { continue };

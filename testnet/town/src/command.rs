@@ -112,7 +112,7 @@ fn run_playground(in_browser: bool) -> ExitCode {
             let table = Table::lay().await?;
             println!("The playground is ready: {}\nPress Ctrl-C to stop it.", table.url());
             if in_browser {
-                playground::show(&playground.url());
+                playground::show(&table.url());
             }
             tokio::select! {
                 served = table.serve() => served,

@@ -228,7 +228,7 @@ proptest! {
         lost_per_mille in 0_u64..400,
         actions in proptest::collection::vec((0_u8..11, 0_usize..3, prop_oneof![Just(0), 0_u64..300, 0_u64..4_000]), 1..100),
     ) {
-        let simulator = BleSimulator::new(seed, RadioConditions { lost_per_mille, jitter_ms: 10, ..RadioConditions::default() });
+        let mut simulator = BleSimulator::new(seed, RadioConditions { lost_per_mille, jitter_ms: 10, ..RadioConditions::default() });
         let mut open: [Vec<LinkId>; 3] = Default::default();
         for at in 0..3 {
             simulator.add(Config::new(b"net"));

@@ -328,7 +328,7 @@ proptest! {
         bytes_max in prop_oneof![Just(182_usize), Just(244), Just(512), Just(2_048)],
     ) {
         let air = RadioConditions { bytes_max, lost_per_mille, jitter_ms: 10, ..RadioConditions::default() };
-        let simulator = BleSimulator::new(seed, air);
+        let mut simulator = BleSimulator::new(seed, air);
         for _ in 0..2 {
             let at = simulator.add(Config::new(b"village"));
             simulator.handle(at, Input::Powered(true));

@@ -276,7 +276,7 @@ impl Model for JournalHolds {
                 |model: &Self, state: &State| {
                     let Attempt { terms, is_paid_out, .. } = state.world.attempts[0];
                     terms == Terms::Lost
-                        && !is_passed
+                        && !is_paid_out
                         && model.decide(state, 0, Input::Fund(0)).world.attempts[0].is_paid_out
                 },
             ),

@@ -455,7 +455,7 @@ proptest! {
         seed in any::<u64>(),
         lost_per_mille in 0_u64..500,
         doubled_per_mille in 0_u64..400,
-        late_ms_max in 0_u64..300,
+        jitter_ms_max in 0_u64..300,
         bytes_max in 20_usize..600,
         lengths in proptest::collection::vec(1_usize..5_000, 1..10),
         known in any::<bool>(),
@@ -484,7 +484,7 @@ proptest! {
     fn all_messages_survive_five_lost_fragments(
         seed in any::<u64>(),
         lost in proptest::collection::btree_set(0_u64..40, 0..6),
-        late_ms_max in 0_u64..60,
+        jitter_ms_max in 0_u64..60,
         lengths in proptest::collection::vec(1_usize..5_000, 1..4),
         known in any::<bool>(),
     ) {

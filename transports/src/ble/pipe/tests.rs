@@ -71,7 +71,7 @@ proptest! {
         seed in any::<u64>(),
         lost_per_mille in 0_u64..500,
         doubled_per_mille in 0_u64..500,
-        late_ms_max in 0_u64..400,
+        jitter_ms_max in 0_u64..400,
         bytes_max in 20_usize..600,
         lengths in [0_usize..40_000, 0_usize..40_000],
     ) {
