@@ -44,6 +44,7 @@ use tokio::task::JoinHandle;
 pub use bluetooth::{Adapter, Bluetooth, Invitation, NoBluetooth, SEARCH_S};
 pub use clock::Clock;
 pub use links::Peer;
+#[doc(hidden)]
 pub use storage_adapter::{Overlay, open_engine};
 pub(crate) use uplinks::{Remote, Uplinks};
 

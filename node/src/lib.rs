@@ -17,9 +17,11 @@ pub mod device;
 pub mod disk;
 pub mod help;
 pub mod home;
+#[doc(hidden)]
 pub mod manual;
 pub mod pages;
 pub mod phone_listener;
+#[doc(hidden)]
 pub mod printable;
 pub mod qr;
 pub mod runtime;
@@ -32,6 +34,7 @@ pub mod websocket;
 /// The protocol engine, re-exported for programs that embed a node, such as the gateway.
 pub use hundi_engine as engine;
 /// Re-export of the path parameter parser used by the wallet routes.
+#[doc(hidden)]
 pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};
 /// Re-exports of the multi-part QR code format and the export file container.

@@ -5,10 +5,12 @@
 //! - [`harness`] drives the web pages in real browsers.
 //! - [`ble`] tests Bluetooth in a virtual machine.
 //! - [`sync_peer`] is a reference peer for testing other implementations of the sync protocol.
-//! - [`mod@bench`] contains the benchmarks.
+//!
+//! The benchmarks are run with `hundi-testnet bench`, and have no documented Rust API.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+#[doc(hidden)]
 pub mod bench;
 pub mod ble;
 pub mod faults;

@@ -4,11 +4,11 @@
 //! To embed it, start with [`radio`]: a state machine that any platform's Bluetooth API can drive.
 //! The other modules are its parts:
 //!
-//! - Connections, from the bottom up: a [`fragment`] is one write or notification. A [`pipe`]
+//! - Connections, from the bottom up: a [`fragment`] is one write or notification. A *pipe*
 //!   builds a reliable stream despite lost, duplicated and reordered fragments. A [`link`] sends a
-//!   [`hello`], runs the secure channel over the pipe and closes with a reason.
+//!   *hello*, runs the secure channel over the pipe and closes with a reason.
 //! - Discovery uses [`advertisement`], [`info`] and the [`hint`] in a payment request. [`contacts`]
-//!   selects peers and [`scan`] schedules scanning.
+//!   and [`scan`] have the settings for peer selection and scan scheduling.
 //!
 //! The *central* is the device that scans and connects; the *peripheral* advertises and accepts. A
 //! *session* is a payee's one-time identity for a single payment request.
@@ -17,6 +17,7 @@ pub mod advertisement;
 pub mod contacts;
 mod entropy;
 pub mod fragment;
+#[doc(hidden)]
 pub mod hello;
 pub mod hint;
 pub mod info;
@@ -24,6 +25,7 @@ pub mod limits;
 pub mod link;
 #[cfg(test)]
 mod lossy_channel;
+#[doc(hidden)]
 pub mod pipe;
 pub mod radio;
 mod receiver;

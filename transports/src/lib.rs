@@ -1,12 +1,28 @@
 //! Peer-to-peer transports for opaque messages, with no payment logic.
 //!
+//! This page shows how to connect an embedded node to its peers, with an existing transport or your
+//! own. `docs/protocol/links.md` and `docs/protocol/ble.md` specify the wire formats.
+//!
+//! # The model
+//!
 //! A *link* is an encrypted connection that delivers whole messages in order, or closes with a
-//! reason. Start with [`link`], which defines the events and errors that all transports share.
+//! reason. Every transport reports its links as [`link::LinkEvent`]s, which your code passes to the
+//! engine of `hundi-engine`:
+//!
+//! | Link event | Engine input | Meaning |
+//! | --- | --- | --- |
+//! | `Up` | `LinkUp` | The handshake completed. Both ends have the same handshake hash. |
+//! | `Message` | `Message` | A complete message arrived. |
+//! | `Down` | `LinkDown` | The link closed, and its id is never reused. |
+//!
+//! In the other direction, your code sends the engine's messages by link id. Each transport numbers
+//! its own links, so a node with several transports must map them to distinct engine ids. A
+//! successful send means that the message is queued, not that it was delivered.
 //!
 //! Most of this crate is sans-IO: the caller passes in bytes, time and entropy, and sends the bytes
-//! that come out. `docs/protocol/links.md` and `docs/protocol/ble.md` specify the wire formats.
+//! that come out.
 //!
-//! # Transports
+//! # Using a transport
 //!
 //! - [`socket`]: a link over any ordered, framed connection. `hundi-transport-websocket` runs it on
 //!   WebSockets.
@@ -17,20 +33,12 @@
 //!
 //! LAN and internet links are in `hundi-transport-libp2p`, to isolate its dependencies.
 //!
-//! # Building blocks
-//!
-//! A message is wrapped in a [`signal`], encrypted by the Noise [`channel`] and sent as a
-//! length-prefixed [`frame`]. [`rate`] provides a token bucket, and [`limits`] explains every size
-//! limit.
-//!
-//! # Example
-//!
-//! Two simulated nodes exchange a message:
+//! Two simulated nodes open a link, exchange a message and close the link:
 //!
 //! ```
 //! use std::time::Duration;
 //!
-//! use hundi_transports::link::LinkEvent;
+//! use hundi_transports::link::{CloseReason, LinkEvent, SendError};
 //! use hundi_transports::memory::{Conditions, Network};
 //!
 //! let at = Duration::from_secs;
@@ -42,8 +50,105 @@
 //! network.send(at(1), asha, link, b"hello")?;
 //! let message = LinkEvent::Message { link, bytes: b"hello".to_vec() };
 //! assert_eq!(network.next_event(at(2), ravi), Some(message));
+//!
+//! network.close(at(2), asha, link);
+//! let down = LinkEvent::Down { link, reason: CloseReason::ClosedThere };
+//! assert_eq!(network.next_event(at(3), ravi), Some(down));
+//! assert_eq!(network.send(at(3), ravi, link, b"late"), Err(SendError::NoLink));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! # Implementing a transport
+//!
+//! If your connection delivers frames reliably and in order, [`socket::End`] adds the handshake and
+//! encryption. You transfer the frames, and run the keep-alive and idle timers:
+//!
+//! ```
+//! use hundi_transports::socket::{End, Event};
+//!
+//! // Real code passes 32 fresh, secret random bytes for each end of each link.
+//! let (mut client, first) = End::initiate(b"network tag", [1; 32]);
+//! let mut server = End::respond(b"network tag", [2; 32]);
+//!
+//! let second = server.take(&first).reply.ok_or("no second frame")?;
+//! let at_client = client.take(&second);
+//! let at_server = server.take(&at_client.reply.ok_or("no third frame")?);
+//! assert!(matches!(at_client.event, Some(Event::Up(_))));
+//! assert_eq!(at_client.event, at_server.event, "both ends have the same handshake hash");
+//!
+//! let frame = client.message(b"hello").ok_or("the link is not up")?;
+//! assert_eq!(server.take(&frame).event, Some(Event::Message(b"hello".to_vec())));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! The layers are also available separately. A message is wrapped in a [`signal`], encrypted by the
+//! Noise [`channel`] and, on a byte stream, sent as a length-prefixed [`frame`]. [`rate`] provides
+//! a token bucket, and [`limits`] explains every size limit.
+//!
+//! # Running the conformance suite
+//!
+//! The suite checks ordering, size limits, back-pressure, closing, cut connections and corrupt
+//! input. Enable the `conformance` feature in your dev-dependencies, and implement
+//! [`link::Endpoint`] for your transport. Then implement `conformance::Rig`, which creates the
+//! endpoints, connects them and injects faults. This rig tests the simulated network:
+//!
+//! ```
+//! use std::collections::HashMap;
+//!
+//! use hundi_transports::conformance::{self, Rig};
+//! use hundi_transports::limits::MEMORY_WINDOW_BYTES;
+//! use hundi_transports::link::LinkId;
+//! use hundi_transports::memory::driver::{Driver, MemoryEndpoint};
+//! use hundi_transports::memory::{Conditions, Network, NodeId};
+//!
+//! struct MemoryRig {
+//!     driver: Driver,
+//!     links: HashMap<(usize, usize), LinkId>,
+//! }
+//!
+//! impl Rig for MemoryRig {
+//!     type End = MemoryEndpoint;
+//!
+//!     async fn new(count: usize) -> (Self, Vec<MemoryEndpoint>) {
+//!         let mut network = Network::new(7, Conditions::default());
+//!         let nodes: Vec<NodeId> = (0..count).map(|_| network.add_node()).collect();
+//!         let driver = Driver::new(network);
+//!         let ends = nodes.into_iter().map(|node| driver.endpoint(node)).collect();
+//!         (Self { driver, links: HashMap::new() }, ends)
+//!     }
+//!
+//!     async fn connect(&mut self, from: usize, to: usize) {
+//!         let link = self.driver.with(|net, now| net.connect(now, NodeId(from), NodeId(to)));
+//!         self.links.insert((from, to), link.expect("the nodes are in range"));
+//!     }
+//!
+//!     async fn cut(&mut self, from: usize, to: usize, after_bytes: usize) {
+//!         let link = self.links[&(from, to)];
+//!         self.driver.with(|net, now| net.cut(now, NodeId(to), link, after_bytes));
+//!     }
+//!
+//!     async fn garble(&mut self, from: usize, to: usize) {
+//!         let link = self.links[&(from, to)];
+//!         self.driver.with(|net, now| net.inject(now, NodeId(to), link, &[20, 0, 1, 2, 3]));
+//!     }
+//!
+//!     fn backlog_bytes_max() -> usize {
+//!         MEMORY_WINDOW_BYTES
+//!     }
+//! }
+//!
+//! #[tokio::main(flavor = "current_thread", start_paused = true)]
+//! async fn main() {
+//!     // Each check panics if the transport violates the contract.
+//!     conformance::both_ends_agree::<MemoryRig>().await;
+//!     conformance::a_cut_leaves_only_whole_messages::<MemoryRig>().await;
+//!     conformance::garbage_ends_the_link::<MemoryRig>().await;
+//! }
+//! ```
+//!
+//! In a test binary, `conformance_tests!(MyRig)` generates one test for each check. For a rig
+//! without real IO, `conformance_tests!(paused MyRig)` uses tokio's paused clock. For TCP
+//! transports, `conformance::proxy` injects the faults.
 //!
 //! # Features
 //!

@@ -120,6 +120,7 @@ async fn read_chunk(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, axum::Erro
 }
 
 /// Rewrites axum's body rejection message for API users, removing library-specific wording.
+#[doc(hidden)]
 pub fn in_words(refused: String) -> String {
     if refused.contains("length limit") {
         return "this is too large for one request: send it in parts".to_owned();

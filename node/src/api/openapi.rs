@@ -284,6 +284,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     /// Adds a route with a type-erased handler: `POST` if `is_change`, otherwise `GET`. `told`
     /// supplies the request and response schemas, which cannot be derived from such a handler.
     #[must_use]
+    #[doc(hidden)]
     pub fn told<A: Future<Output = Response> + Send + 'static>(
         mut self,
         is_change: bool,
