@@ -256,6 +256,7 @@ pub fn check_key(key: &PublicKey) -> Result<(), KeyError> {
 }
 
 /// A random number generator that reads BLAKE3's extendable output.
+// Not `hundi-seeded`: batch verification needs a cryptographic generator.
 struct SeededRng(blake3::OutputReader);
 
 impl rand_core::TryRng for SeededRng {

@@ -1,11 +1,12 @@
 //! Feasibility test for shared documents, which have a reserved entry class but no implementation.
 //! Automerge changes fit into log entries, and applying them in any order yields the same document.
 
-use crate::world::{A, SeededRng, Writer, id};
+use crate::world::{A, Writer, id};
 use automerge::transaction::Transactable;
 use automerge::{ActorId, Automerge, Change, ObjType, ROOT, ReadDoc};
 use hundi_ledger::record::entry::{Class, Kind};
 use hundi_ledger::record::item::Item;
+use hundi_seeded::SeededRng;
 
 /// Number of changes that each of the two editors makes.
 const CHANGES: i64 = 20;
@@ -41,6 +42,6 @@ fn concurrent_document_edits_merge_in_any_order() {
     }
     let one = document(&written);
     assert_eq!(one.length(ROOT), 2 * CHANGES.unsigned_abs() as usize);
-    SeededRng(1).shuffle(&mut written);
+    SeededRng::split_mix(1).shuffle(&mut written);
     assert_eq!(document(&written).get_heads(), one.get_heads());
 }

@@ -3,13 +3,13 @@
 
 use crate::generate::{self, Coverage, over_seeds};
 use crate::world::{
-    A, Node, SeededRng, Writer, bulletin_with, certificate, freeze_with, grant, grant_with, id,
-    network,
+    A, Node, Writer, bulletin_with, certificate, freeze_with, grant, grant_with, id, network,
 };
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::range::{Positions, Range};
 use hundi_ledger::replica::{Key, Replica, Shelf, Status};
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A node that also persists per-author summaries, so that it can be restarted.

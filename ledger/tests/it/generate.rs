@@ -7,7 +7,7 @@
 //!   surplus grants.
 
 use crate::world::{
-    A, B, EPOCH, Node, START, SeededRng, SignedEntry, Writer, amount, bulletin_with, certificate,
+    A, B, EPOCH, Node, START, SignedEntry, Writer, amount, bulletin_with, certificate,
     certificate_with, checkpoint_with, freeze_with, grant_with, names, online, proof, receipt,
 };
 use hundi_ledger::codec::List;
@@ -17,6 +17,7 @@ use hundi_ledger::record::entry::{Header, Kind};
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Change, Key, Status};
+use hundi_seeded::SeededRng;
 use proptest::prelude::*;
 use proptest::test_runner::{RngSeed, TestRunner};
 use std::cell::RefCell;
@@ -35,7 +36,7 @@ pub(crate) fn over_seeds(cases: u32, law: impl Fn(&mut SeededRng, &mut Coverage)
     }
     TestRunner::new(config)
         .run(&any::<u64>().no_shrink(), |seed| {
-            law(&mut SeededRng(seed), &mut reached.borrow_mut());
+            law(&mut SeededRng::split_mix(seed), &mut reached.borrow_mut());
             Ok(())
         })
         .unwrap();

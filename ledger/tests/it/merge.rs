@@ -5,11 +5,12 @@
 //! still idempotent, and repeated exchange converges on one core set.
 
 use crate::generate::{self, Coverage, Items, over_seeds};
-use crate::world::{A, Node, SeededRng, Writer, certificate, checkpoint_with, grant, id};
+use crate::world::{A, Node, Writer, certificate, checkpoint_with, grant, id};
 use hundi_ledger::codec::List;
 use hundi_ledger::id::Hash;
 use hundi_ledger::record::checkpoint::{Name, Outcome, tag};
 use hundi_ledger::record::item::Item;
+use hundi_seeded::SeededRng;
 
 /// Describes a node's replicated core set line by line, so that a failed assertion shows what
 /// differs.

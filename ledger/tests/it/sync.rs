@@ -3,8 +3,8 @@
 
 use crate::generate::{self, Coverage, over_seeds};
 use crate::world::{
-    A, Node, SeededRng, Writer, author, certificate, checkpoint_at, checkpoint_with, freeze_with,
-    grant, grant_with, id, proof, receipt,
+    A, Node, Writer, author, certificate, checkpoint_at, checkpoint_with, freeze_with, grant,
+    grant_with, id, proof, receipt,
 };
 use hundi_ledger::limits::PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 use hundi_ledger::record::entry::{Header, Kind};
@@ -12,6 +12,7 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Claim;
 use hundi_ledger::replica::{Key, Shelf, Status};
 use hundi_ledger::sync::{Config, Out, Session, SyncError, TAG_ITEM, TURNS_MAX};
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeSet, VecDeque};
 
 const TAG_OPEN: u8 = 1;

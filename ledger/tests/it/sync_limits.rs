@@ -1,13 +1,12 @@
 //! Tests of sync sessions at their limits: short connections, large differences, hostile messages,
 //! memory use, and replica changes during a session.
 
-use crate::world::{
-    A, Node, SeededRng, Writer, author, certificate, checkpoint_at, grant, id, receipt,
-};
+use crate::world::{A, Node, Writer, author, certificate, checkpoint_at, grant, id, receipt};
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf, Status};
 use hundi_ledger::sync::{Config, Out, Session, SyncError, TAG_ITEM};
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 const TAG_HAVE: u8 = 3;
@@ -181,7 +180,7 @@ fn sync_sends_only_missing_entries() {
     let mut writer = Writer::new(A, 1);
     let written: Vec<_> = (0..30).map(|_| writer.pay(1).bytes).collect();
     for seed in 0..40 {
-        let mut rng = SeededRng(seed);
+        let mut rng = SeededRng::split_mix(seed);
         let mut missing = 0;
         let mut nodes = [Node::with(&base), Node::with(&base)];
         for item in &written {
@@ -359,7 +358,7 @@ fn symbols_in_opening_save_half_round_trip() {
 fn corrupt_symbols_fall_back_to_ranges() {
     for large in [false, true] {
         let mut nodes = if large { node_pair(60, 150) } else { node_pair(300, 7) };
-        let mut rng = SeededRng(7);
+        let mut rng = SeededRng::split_mix(7);
         let met = run_session(&mut nodes, 1, configs(), |_, _, message| {
             if message[0] == TAG_SYMBOLS {
                 let bits = usize::from(message[1]);
@@ -384,7 +383,7 @@ fn corrupt_symbols_fall_back_to_ranges() {
 fn tampering_never_causes_false_in_sync() {
     let (mut ended, mut refused) = (0, 0);
     for seed in 0..120 {
-        let mut rng = SeededRng(seed);
+        let mut rng = SeededRng::split_mix(seed);
         let mut nodes = node_pair(40, 3 + seed as u32 % 60);
         let met = run_session(&mut nodes, 1, configs(), |_, _, message| {
             if message[0] != TAG_ITEM && rng.one_in(3) {
@@ -546,7 +545,7 @@ fn session_memory_is_bounded_under_message_flood() {
     for initiator in [true, false] {
         let (mut session, _) =
             Session::open(initiator, &[1; 32], &node.replica, &node.shelf, unlimited());
-        let mut rng = SeededRng(3);
+        let mut rng = SeededRng::split_mix(3);
         if !initiator {
             let _ = session.handle(&[1, 9, 9, 9, 9, 9, 9, 9, 9], &node.replica, &node.shelf);
         }
@@ -599,7 +598,7 @@ fn messages_respect_link_size_limit() {
 #[test]
 fn concurrent_gossip_does_not_break_session() {
     for seed in 0..30 {
-        let mut rng = SeededRng(seed);
+        let mut rng = SeededRng::split_mix(seed);
         let mut nodes = node_pair(80, 20 + seed as u32 * 3);
         let mut next = 10_000;
         let met = run_session(&mut nodes, seed as u8, configs(), |nodes, _, message| {

@@ -1,5 +1,5 @@
 //! Shared test fixtures: a network of two banks, authors with deterministic keys, record builders
-//! with defaults, an in-memory node and a seeded PRNG.
+//! with defaults, and an in-memory node.
 
 use hundi_ledger::body::{Payment, Plaintext};
 use hundi_ledger::codec::{List, Text};
@@ -498,36 +498,5 @@ impl Node {
     pub(crate) fn core(&self, author: &AuthorId) -> Vec<u32> {
         let known = self.author(author);
         known.map_or(vec![], |known| known.entries().map(Claim::sequence).collect())
-    }
-}
-
-/// A seeded PRNG (SplitMix64).
-pub(crate) struct SeededRng(pub(crate) u64);
-
-impl SeededRng {
-    pub(crate) fn next_u64(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    /// Returns a random number in `0..end`.
-    pub(crate) fn below(&mut self, end: u64) -> u64 {
-        self.next_u64() % end
-    }
-
-    /// Returns `true` with probability `1 / of`.
-    pub(crate) fn one_in(&mut self, of: u64) -> bool {
-        self.below(of) == 0
-    }
-
-    /// Shuffles `values` in place (Fisher-Yates).
-    pub(crate) fn shuffle<T>(&mut self, values: &mut [T]) {
-        for at in (1..values.len()).rev() {
-            let other = self.below(at as u64 + 1) as usize;
-            values.swap(at, other);
-        }
     }
 }

@@ -218,6 +218,7 @@ mod tests {
 
     /// Here new phones and large days are the risk. Old customers lose more, too, which no card may follow.
     fn cases(count: u64) -> Vec<Case> {
+        // Not `hundi-seeded`: the thresholds in the tests below apply to this exact sample.
         let mut seed = 46_u64;
         let mut below = move |most: u32| {
             seed = seed

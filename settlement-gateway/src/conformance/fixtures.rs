@@ -186,6 +186,7 @@ pub fn currency() -> Currency {
 }
 
 /// A deterministic random number generator.
+// Not `hundi-seeded`: this suite is public API, and the gateway must not depend on `testnet`.
 #[derive(Clone, Debug)]
 pub struct SeededRng(blake3::OutputReader);
 

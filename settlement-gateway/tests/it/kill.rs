@@ -6,6 +6,7 @@ use crate::command_line::{Process, connect, init, json};
 use crate::due::stored;
 use hundi_node::home::Home;
 use hundi_people::{Made, Person};
+use hundi_seeded::SeededRng;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -19,17 +20,6 @@ const BATCHES: usize = 4;
 /// Payments that one batch carries besides what is handed in again.
 const BATCH: usize = 8;
 const EACH_MINOR: u64 = 3;
-
-/// A sequence of numbers that is the same in every run.
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 =
-            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-}
 
 struct Customer {
     device: Person,
@@ -61,7 +51,7 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
     let mut api = connect(&dir);
     let mut payer = customer(&dir, &api, 41);
     let payee = customer(&dir, &api, 42);
-    let mut dice = Dice(2);
+    let mut rng = SeededRng::new(2);
     let mut made: Vec<Made> = Vec::new();
     let mut acknowledged: BTreeSet<String> = BTreeSet::new();
     // Those that were seen to be settled: they stay so, which the sums tell.
@@ -85,7 +75,7 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
             .map(|_| {
                 let fresh = (0..BATCH).map(|_| payer.device.pay(&payee.device, EACH_MINOR));
                 made.extend(fresh);
-                let again = made[usize::try_from(dice.below(made.len() as u64)).unwrap()].clone();
+                let again = made[rng.index(made.len())].clone();
                 made[made.len() - BATCH..].iter().cloned().chain([again]).collect()
             })
             .collect();
@@ -101,7 +91,7 @@ fn killed_at_any_instant_it_loses_nothing_and_settles_nothing_twice() {
         });
         // Some instants fall before the first batch, some between its persist and its answer, some
         // after the last.
-        std::thread::sleep(Duration::from_micros(dice.below(span)));
+        std::thread::sleep(Duration::from_micros(rng.below(span)));
         process.0.kill().unwrap();
         process.0.wait().unwrap();
         for line in worker.join().unwrap() {

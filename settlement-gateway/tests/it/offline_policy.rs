@@ -438,16 +438,16 @@ fn spend_at_random(mut family: Family, kind: &str) {
         let (ravi, mut online, mut offline) = (family.login(RAVI), 0, 0);
         for step in 0..6 {
             let name = format!("{kind}-{day}-{step}");
-            let dice = blake3::hash(name.as_bytes()).as_bytes().map(u64::from);
-            let signed = family.spend(&mut key, dice[0] * 10, &mut outbox);
+            let draws = blake3::hash(name.as_bytes()).as_bytes().map(u64::from);
+            let signed = family.spend(&mut key, draws[0] * 10, &mut outbox);
             assert!(signed <= PAYMENT_CAP, "{name}");
             offline += signed;
             std::thread::scope(|scope| {
                 scope.spawn(|| family.set_policy(&policy));
-                if dice[1] > 64 && !outbox.is_empty() {
+                if draws[1] > 64 && !outbox.is_empty() {
                     scope.spawn(|| family.bank.submit(&std::mem::take(&mut outbox)));
                 }
-                let minor = 1 + dice[2] * 3;
+                let minor = 1 + draws[2] * 3;
                 online += u64::from(family.pay_online(&ravi, &name, minor)) * minor;
             });
         }

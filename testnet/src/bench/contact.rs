@@ -211,14 +211,13 @@ mod tests {
     use super::*;
     use crate::bench::difference::{Mix, Pair, Placement};
     use crate::bench::world::{Shape, World};
-    use rand_chacha::ChaCha8Rng;
-    use rand_chacha::rand_core::SeedableRng;
+    use hundi_seeded::SeededRng;
 
     #[test]
     fn contact_transfers_exactly_missing_items() {
         let world = World::new(1, 60, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut pair = Pair::new(&world);
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let mut rng = SeededRng::new(1);
         let difference = pair.differ(Mix::Mixed, Placement::Scattered, 20, &mut rng).unwrap();
         let contact = meet(&mut pair.nodes, &[1; 32], Opening::Blind, None).unwrap();
         assert!(contact.in_sync && !contact.cut);
@@ -236,7 +235,7 @@ mod tests {
         let mut whole = None;
         for budget in [1, 100, 5_000] {
             let mut pair = Pair::new(&world);
-            let mut rng = ChaCha8Rng::seed_from_u64(1);
+            let mut rng = SeededRng::new(1);
             let difference = pair.differ(Mix::Mixed, Placement::Scattered, 20, &mut rng).unwrap();
             let contact = meet(&mut pair.nodes, &[1; 32], Opening::Blind, Some(budget)).unwrap();
             assert!(contact.cut && !contact.in_sync);

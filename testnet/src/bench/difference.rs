@@ -6,8 +6,7 @@ use super::world::{Node, Piece, World, Writer};
 use anyhow::{Result, bail};
 use hundi_ledger::replica::Status;
 use hundi_ledger::trust::VerifiedItem;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::Rng;
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The kinds of difference between two nodes' copies of an author's log.
@@ -120,7 +119,7 @@ impl<'world> Pair<'world> {
         mix: Mix,
         placement: Placement,
         authors: usize,
-        rng: &mut ChaCha8Rng,
+        rng: &mut SeededRng,
     ) -> Result<Difference> {
         let mut difference = Difference::default();
         let chosen = self.choose(placement, authors, rng);
@@ -144,7 +143,7 @@ impl<'world> Pair<'world> {
         Ok(difference)
     }
 
-    fn choose(&self, placement: Placement, authors: usize, rng: &mut ChaCha8Rng) -> Vec<usize> {
+    fn choose(&self, placement: Placement, authors: usize, rng: &mut SeededRng) -> Vec<usize> {
         let by_time = &self.world.by_time;
         let authors = authors.min(by_time.len());
         match placement {
@@ -153,7 +152,7 @@ impl<'world> Pair<'world> {
                 let mut chosen = BTreeSet::new();
                 let mut ordered = Vec::with_capacity(authors);
                 while ordered.len() < authors {
-                    let number = random_below(rng, by_time.len());
+                    let number = rng.index(by_time.len());
                     if chosen.insert(number) {
                         ordered.push(number);
                     }
@@ -167,16 +166,14 @@ impl<'world> Pair<'world> {
         &mut self,
         placement: Placement,
         side: usize,
-        rng: &mut ChaCha8Rng,
+        rng: &mut SeededRng,
         difference: &mut Difference,
     ) -> Result<()> {
         let number = self.world.writers.len() as u64 + self.added;
         self.added += 1;
         let time = match placement {
             Placement::Recent => self.newest + 1,
-            Placement::Scattered => {
-                self.world.writers[random_below(rng, self.world.writers.len())].time
-            }
+            Placement::Scattered => self.world.writers[rng.index(self.world.writers.len())].time,
         };
         let (writer, items) = self.world.signer.enrol(number, time)?;
         self.newest = self.newest.max(writer.time);
@@ -219,20 +216,15 @@ impl<'world> Pair<'world> {
     }
 }
 
-fn random_below(rng: &mut ChaCha8Rng, bound: usize) -> usize {
-    usize::try_from(rng.next_u64() % bound.max(1) as u64).unwrap_or(0)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::bench::world::Shape;
-    use rand_chacha::rand_core::SeedableRng;
 
     #[test]
     fn mixed_difference_has_expected_item_counts() {
         let world = World::new(1, 40, Shape { enrolled: true, entries: 2 }).unwrap();
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let mut rng = SeededRng::new(1);
         for placement in [Placement::Scattered, Placement::Recent] {
             let mut pair = Pair::new(&world);
             let difference = pair.differ(Mix::Mixed, placement, 16, &mut rng).unwrap();

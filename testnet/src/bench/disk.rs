@@ -18,8 +18,7 @@ use anyhow::{Context, Result, ensure};
 use device::{Device, PublishCost};
 use hundi_ledger::record::item::Item;
 use hundi_node::engine::limits::PUBLISH_ITEMS_MAX;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -216,11 +215,11 @@ fn fill(dir: &std::path::Path, signer: &Signer, authors: usize) -> Result<()> {
 
 /// Returns distinct random indices of the authors that will add entries.
 fn choose(authors: usize) -> Vec<usize> {
-    let mut rng = ChaCha8Rng::seed_from_u64(SEED);
+    let mut rng = SeededRng::new(SEED);
     let wanted = authors.min(2 * SCATTERED_AUTHORS);
     let (mut seen, mut chosen) = (BTreeSet::new(), Vec::with_capacity(wanted));
     while chosen.len() < wanted {
-        let number = usize::try_from(rng.next_u64() % authors as u64).unwrap_or(0);
+        let number = rng.index(authors);
         if seen.insert(number) {
             chosen.push(number);
         }

@@ -12,8 +12,7 @@ use super::world::{Node, Shape, World};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use anyhow::Result;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
+use hundi_seeded::SeededRng;
 
 /// Number of seeds run on one pair of nodes before it is reset. Each seed can add five entries to
 /// an author, and this many still fit in the author's entry window.
@@ -98,7 +97,7 @@ pub(super) fn measure(
             Some(base) => Pair::of(world, base),
             None => Pair::new(world),
         });
-        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut rng = SeededRng::new(seed);
         let difference = pair.differ(spec.mix, spec.placement, spec.difference, &mut rng)?;
         let (sample, equal) = sync_until_equal(pair, spec.opening, seed)?;
         let [up, down] = difference.bytes();

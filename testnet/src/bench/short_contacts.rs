@@ -11,8 +11,7 @@ use super::world::{Node, Shape, World};
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
 use anyhow::Result;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
+use hundi_seeded::SeededRng;
 
 /// Byte budget of a 3-second contact at 15 kB/s, both directions combined.
 pub const WALK_CONTACT_BYTES: u64 = 3 * 15_000;
@@ -80,7 +79,7 @@ pub(super) fn contacts(options: &Options, facts: &mut Results, progress: &Progre
     progress
         .say(&format!("{difference} differing authors in contacts of {SHORT_CONTACT_BYTES} bytes"));
     let mut pair = Pair::new(&world);
-    let mut rng = ChaCha8Rng::seed_from_u64(5);
+    let mut rng = SeededRng::new(5);
     pair.differ(Mix::Mixed, Placement::Scattered, difference, &mut rng)?;
     let mut walk = ContactSeries::new("contacts", SHORT_CONTACT_BYTES);
     let equal = |pair: &Pair<'_>| {

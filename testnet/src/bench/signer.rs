@@ -15,8 +15,7 @@ use hundi_ledger::record::network::{Bank, Definition, Network};
 use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::sign::SecretKey;
 use hundi_ledger::trust::VerifiedItem;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use std::ops::Range;
 
 /// Start time of the network, in Unix seconds.
@@ -156,7 +155,9 @@ impl Signer {
     pub fn author(&self, number: usize) -> Result<Enrolled> {
         let number = u64::try_from(number)?;
         let time = START
-            + u32::try_from(seeded_rng(self.seed, number).next_u64() % u64::from(SPREAD_SECONDS))?;
+            + u32::try_from(
+                SeededRng::with_stream(self.seed, number).below(u64::from(SPREAD_SECONDS)),
+            )?;
         self.enrol(number, time)
     }
 
@@ -181,7 +182,7 @@ impl Signer {
     }
 
     fn grant(&self, writer: &Writer, serial: u16) -> Result<(Piece, VerifiedItem)> {
-        let mut rng = seeded_rng(self.seed ^ 1, writer.number);
+        let mut rng = SeededRng::with_stream(self.seed ^ 1, writer.number);
         let enrolment = serial == 0;
         let limit = amount(if enrolment { 0 } else { LIMIT_MINOR })?;
         let record = Grant {
@@ -189,7 +190,7 @@ impl Signer {
             author: writer.id,
             certificate: 1,
             epoch: 1,
-            author_sealing: SealingKey(random(&mut rng)),
+            author_sealing: SealingKey(rng.array()),
             bank_sealing: SealingKey([4; 32]),
             serial: Serial(serial),
             currency: self.currency,
@@ -222,9 +223,10 @@ impl Signer {
         let position = writer
             .last
             .map_or(Position::First, |(_, previous)| Position::After { sequence, previous });
-        let mut rng = seeded_rng(self.seed ^ 2, writer.number << 8 | u64::from(sequence));
-        let body = random::<BODY_BYTES>(&mut rng).to_vec();
-        let minor = 1 + rng.next_u64() % 9_999;
+        let mut rng =
+            SeededRng::with_stream(self.seed ^ 2, writer.number << 8 | u64::from(sequence));
+        let body = rng.array::<BODY_BYTES>().to_vec();
+        let minor = 1 + rng.below(9_999);
         let header = Header {
             version: VERSION,
             kind: Kind::PAYMENT,
@@ -254,21 +256,8 @@ fn amount(minor: u64) -> Result<Amount> {
     Ok(Amount::new(minor)?)
 }
 
-/// Returns an independent PRNG stream for the given seed and stream number.
-fn seeded_rng(seed: u64, stream: u64) -> ChaCha8Rng {
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    rng.set_stream(stream);
-    rng
-}
-
-fn random<const N: usize>(rng: &mut ChaCha8Rng) -> [u8; N] {
-    let mut bytes = [0; N];
-    rng.fill_bytes(&mut bytes);
-    bytes
-}
-
 fn secret(seed: u64, number: u64) -> SecretKey {
-    SecretKey::from_seed(&random(&mut seeded_rng(seed ^ 3, number)))
+    SecretKey::from_seed(&SeededRng::with_stream(seed ^ 3, number).bytes())
 }
 
 fn network(root: &SecretKey) -> Result<Network> {

@@ -20,9 +20,8 @@ use acknowledgements::AcknowledgementLog;
 use anyhow::{Context, Result};
 use cluster::Cluster;
 use damage::DataDirectories;
+use hundi_seeded::SeededRng;
 use injection::Chaos;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 use report::Results;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -73,18 +72,18 @@ pub fn run(options: &Options) -> Result<Report> {
     let mut facts = Results::default();
     let town = Cluster::start(dir.path(), &mut facts)?;
     progress.say("a gateway and devices run, with accounts and grants");
-    let dice = ChaCha8Rng::seed_from_u64(options.seed);
-    let mut chaos = Chaos { town, memory: AcknowledgementLog::default(), facts, rng: dice };
+    let rng = SeededRng::new(options.seed);
+    let mut chaos = Chaos { town, memory: AcknowledgementLog::default(), facts, rng };
     let mut expectations = Expectations::default();
     let ended = inject_faults(&mut chaos, options, start, &progress).and_then(|()| {
         progress.say("now everything settles");
         final_checks::settle_and_check(&mut chaos, &mut expectations)
     });
-    let Chaos { mut town, memory, mut facts, rng: mut dice } = chaos;
+    let Chaos { mut town, memory, mut facts, mut rng } = chaos;
     match ended {
         Ok(()) => {
             let homes = DataDirectories::new(&town, &memory.settled)?;
-            audit_and_corrupt(&mut town, &homes, dir.path(), &mut dice, &mut facts, &progress)?;
+            audit_and_corrupt(&mut town, &homes, dir.path(), &mut rng, &mut facts, &progress)?;
         }
         Err(error) => {
             check_interrupted()?;
@@ -143,7 +142,7 @@ fn audit_and_corrupt(
     town: &mut Cluster,
     homes: &DataDirectories,
     dir: &Path,
-    rng: &mut ChaCha8Rng,
+    rng: &mut SeededRng,
     facts: &mut Results,
     progress: &Progress,
 ) -> Result<()> {

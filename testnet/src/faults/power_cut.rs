@@ -19,8 +19,7 @@ use crate::town::report::Report;
 use anyhow::{Context, Result};
 use clap::ValueEnum;
 use hundi_node::store::IndexState;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use report::{Counts, report};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -82,7 +81,7 @@ pub fn run(options: &Options) -> Result<Report> {
 
 fn run_cuts(kind: StoreKind, options: &Options, progress: &Progress) -> Result<Counts> {
     progress.say(&format!("{} power cuts of the {} store", options.cuts, kind.word()));
-    let mut rng = ChaCha8Rng::seed_from_u64(options.seed);
+    let mut rng = SeededRng::new(options.seed);
     let mut counts = Counts { store: kind.word(), ..Counts::default() };
     let mut rig = Fixture::new(kind)?;
     for round in 0..options.cuts {
@@ -132,13 +131,13 @@ impl Fixture {
     /// Lets a writer persist some batches, kills it with the power on, and verifies the store. This
     /// also ensures that the store exists, so that a later cut without fsync shows up as lost
     /// batches.
-    fn kill(&mut self, rng: &mut ChaCha8Rng, counts: &mut Counts) -> Result<Result<(), Failure>> {
+    fn kill(&mut self, rng: &mut SeededRng, counts: &mut Counts) -> Result<Result<(), Failure>> {
         let dir = self.store_dir();
         let options =
             WriterOptions { store: self.kind, dir: dir.clone(), barrier: true, hold: None };
         let mut writer = Writer::start(&options, self.model.done())?;
         writer.await_acknowledged(BATCHES_MAX);
-        std::thread::sleep(Duration::from_micros(rng.next_u64() % WAIT_US_MAX));
+        std::thread::sleep(Duration::from_micros(rng.below(WAIT_US_MAX)));
         let said = writer.kill()?;
         counts.kills += 1;
         counts.freed += said.freed;
@@ -163,10 +162,10 @@ impl Fixture {
         &mut self,
         round: u64,
         barrier: bool,
-        rng: &mut ChaCha8Rng,
+        rng: &mut SeededRng,
         counts: &mut Counts,
     ) -> Result<Result<(), Failure>> {
-        let times = 1 + rng.next_u64() % BATCHES_MAX;
+        let times = 1 + rng.below(BATCHES_MAX);
         let hold = match round % 3 {
             _ if !barrier => None,
             0 => None,
@@ -181,7 +180,7 @@ impl Fixture {
             None if barrier => {
                 writer.await_acknowledged(times);
                 // Cut at a random point in the following batches.
-                std::thread::sleep(Duration::from_micros(rng.next_u64() % WAIT_US_MAX));
+                std::thread::sleep(Duration::from_micros(rng.below(WAIT_US_MAX)));
             }
             None => writer.await_acknowledged(BATCHES_WITHOUT_BARRIER),
             Some(_) => while !writer.progress.held && writer.read_progress() {},

@@ -299,10 +299,10 @@ impl World {
         for node in 0..self.nodes.len() as u32 {
             let at = &mut self.nodes[node as usize];
             let kept = at.behaviour.as_mut().and_then(Behaviour::withheld_items);
-            let (Some(kept), Some(dice)) = (kept, self.adversary_rngs.get_mut(&node)) else {
+            let (Some(kept), Some(rng)) = (kept, self.adversary_rngs.get_mut(&node)) else {
                 continue;
             };
-            let (items, rest) = std::mem::take(kept).into_iter().partition(|_| dice.percent(50));
+            let (items, rest) = std::mem::take(kept).into_iter().partition(|_| rng.percent(50));
             *kept = rest;
             let bank = node % u32::from(self.scenario.banks);
             self.send_to_bank(bank, Input::Submit { items });

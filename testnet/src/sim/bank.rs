@@ -6,7 +6,7 @@ use super::device::SharedVerifier;
 use super::disk::Image;
 use super::identity::{START, bank};
 use super::payee_notices::SentNotice;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::recorder;
 use super::restore::OperationsFile;
 use super::trace::Trace;
@@ -21,6 +21,7 @@ use hundi_ledger::id::{AuthorId, BankNumber, PublicKey, Serial};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Key;
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
 use std::rc::Rc;
@@ -65,7 +66,7 @@ pub(super) struct BankHost {
     /// at that point.
     pub(super) unacknowledged: BTreeMap<PublicKey, (u64, SentNotice)>,
     pub(super) life: u32,
-    entropy: Prng,
+    entropy: SeededRng,
     verifier: SharedVerifier,
     /// The operator's backup: the journal, and the disk of the gateway node that hosts it.
     pub(super) backup: Option<(Journal, Image)>,
@@ -76,11 +77,11 @@ pub(super) struct BankHost {
     /// Whether an operator's visit is scheduled.
     pub(super) operator_called: bool,
     /// PRNG for the operator's decisions.
-    pub(super) operator_rng: Prng,
+    pub(super) operator_rng: SeededRng,
     /// The operations file, if the bank keeps one.
     pub(super) file: Option<OperationsFile>,
     /// PRNG for cash deposits.
-    pub(super) cash_rng: Prng,
+    pub(super) cash_rng: SeededRng,
     /// Seconds by which the clock is ahead. The gateway distrusts such a clock, and dates events
     /// with the correct time.
     pub(super) clock_ahead_s: u64,
@@ -94,7 +95,7 @@ impl BankHost {
         verifier: SharedVerifier,
     ) -> Self {
         let keys = bank(seed, number).keys();
-        let entropy = Prng::new(seed, Purpose::Entropy((1 << 24) + u32::from(number.0)));
+        let entropy = derive_rng(seed, Purpose::Entropy((1 << 24) + u32::from(number.0)));
         Self {
             number,
             network,
@@ -110,15 +111,15 @@ impl BankHost {
             newer: None,
             resumed_at: None,
             operator_called: false,
-            operator_rng: Prng::new(seed, Purpose::Operator(number.0.into())),
+            operator_rng: derive_rng(seed, Purpose::Operator(number.0.into())),
             file: None,
             clock_ahead_s: 0,
-            cash_rng: Prng::new(seed, Purpose::Cash(number.0.into())),
+            cash_rng: derive_rng(seed, Purpose::Cash(number.0.into())),
         }
     }
 
     /// Starts a second instance of the bank from a copy of its durable journal and its keys.
-    pub(super) fn twin(&self, seed: u64, entropy: Prng) -> Option<Self> {
+    pub(super) fn twin(&self, seed: u64, entropy: SeededRng) -> Option<Self> {
         let mut twin =
             Self::new(seed, self.number, self.network.clone(), Rc::clone(&self.verifier));
         twin.entropy = entropy;

@@ -4,7 +4,7 @@
 
 use super::identity::START;
 use super::people::PendingCommand;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::scenario::{Fixed, Scenario};
 use super::ways::Village;
 use super::world::World;
@@ -12,6 +12,7 @@ use anyhow::{Context, Result};
 use hundi_engine::ask;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_engine::parcel::{self, ParcelSubjects};
+use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,7 +80,7 @@ enum Activity {
 
 struct Experiment {
     world: World,
-    dice: Prng,
+    rng: SeededRng,
     plan: BTreeSet<(u64, Activity)>,
     /// When each browser wallet will be closed.
     open_until_ms: BTreeMap<u32, u64>,
@@ -103,7 +104,7 @@ pub fn run(seed: u64, setting: &Setting) -> Result<Days> {
     let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
     let mut experiment = Experiment {
         world: World::scripted(seed, &scenario)?,
-        dice: Prng::new(seed, Purpose::Graph),
+        rng: derive_rng(seed, Purpose::Graph),
         plan: BTreeSet::new(),
         open_until_ms: BTreeMap::new(),
         travelling: BTreeSet::new(),
@@ -132,25 +133,26 @@ impl Experiment {
     /// Schedules one day's activities. The first people are shops and the last are couriers, so
     /// that adding couriers changes nothing else in a seed's schedule.
     fn plan_day(&mut self, from_ms: u64, people: &[u32], couriers: usize) {
-        let Self { dice, plan, .. } = self;
-        let hour = |dice: &mut Prng, from, to| from_ms + dice.between(from * HOUR_MS, to * HOUR_MS);
-        let cut_ms = hour(dice, 1, 20);
-        let back_ms = cut_ms + dice.between(HOUR_MS / 2, 4 * HOUR_MS);
+        let Self { rng, plan, .. } = self;
+        let hour =
+            |rng: &mut SeededRng, from, to| from_ms + rng.between(from * HOUR_MS, to * HOUR_MS);
+        let cut_ms = hour(rng, 1, 20);
+        let back_ms = cut_ms + rng.between(HOUR_MS / 2, 4 * HOUR_MS);
         plan.extend([(cut_ms, Activity::Power(false)), (back_ms, Activity::Power(true))]);
         let shops = &people[..people.len().div_ceil(SHOP_ONE_IN)];
         for (behind, person) in people.iter().rev().copied().enumerate() {
-            for _ in 0..dice.between(0, PURCHASES_MAX) {
-                let shop = dice.pick(shops).filter(|shop| *shop != person);
-                let at_ms = hour(dice, 7, 20);
+            for _ in 0..rng.between(0, PURCHASES_MAX) {
+                let shop = rng.pick(shops).filter(|shop| *shop != person);
+                let at_ms = hour(rng, 7, 20);
                 plan.extend(shop.map(|shop| (at_ms, Activity::Buys { payer: person, shop })));
             }
-            for _ in 0..dice.between(1, WALLET_OPENS_MAX) {
-                plan.insert((hour(dice, 6, 22), Activity::OpensWallet(person)));
+            for _ in 0..rng.between(1, WALLET_OPENS_MAX) {
+                plan.insert((hour(rng, 6, 22), Activity::OpensWallet(person)));
             }
-            let trips = if dice.percent(AT_HOME_PERCENT) { 0 } else { dice.between(1, 2) as usize };
+            let trips = if rng.percent(AT_HOME_PERCENT) { 0 } else { rng.between(1, 2) as usize };
             for leaves in [7, 14].into_iter().take(trips) {
-                let left_ms = hour(dice, leaves, leaves + 3);
-                let (forgets, courier) = (dice.percent(FORGETS_PERCENT), person);
+                let left_ms = hour(rng, leaves, leaves + 3);
+                let (forgets, courier) = (rng.percent(FORGETS_PERCENT), person);
                 if behind < couriers {
                     plan.insert((left_ms, Activity::AtBox { courier, leaves: true }));
                     plan.extend(
@@ -217,7 +219,7 @@ impl Experiment {
         if self.open_wallet(shop, BOX).is_none() | self.open_wallet(payer, BOX).is_none() {
             self.open_wallet(payer, shop);
         }
-        self.world.request_payment(shop, payer, self.dice.between(10, 300));
+        self.world.request_payment(shop, payer, self.rng.between(10, 300));
         for shown in self.world.read_requests() {
             self.world.pay(shown);
         }

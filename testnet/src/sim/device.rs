@@ -4,7 +4,7 @@
 
 use super::disk::{Disk, Health, Image};
 use super::identity::{Identity, START};
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::recorder::OwnWrite;
 use super::trace::Trace;
 use hundi_engine::output::CloseReason;
@@ -16,6 +16,7 @@ use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::sign::Verifier;
 use hundi_ledger::sync::TAG_ITEM;
+use hundi_seeded::SeededRng;
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::mem;
@@ -76,7 +77,7 @@ pub(super) struct Device {
     /// Number of the last write that the engine requested. `durable` is the last one completed.
     requested: u64,
     durable: u64,
-    entropy: Prng,
+    entropy: SeededRng,
     /// Whether the store has failed since the last start.
     failed: bool,
     /// Description of a driver contract violation by the engine.
@@ -115,7 +116,7 @@ impl Device {
             held: VecDeque::new(),
             requested: 0,
             durable: 0,
-            entropy: Prng::new(seed, Purpose::Entropy(node)),
+            entropy: derive_rng(seed, Purpose::Entropy(node)),
             failed: false,
             breach: None,
             written: Vec::new(),

@@ -3,7 +3,7 @@
 
 use super::adversary::Kind as Adversary;
 use super::late_equivocation::{Losses, count, go_online, pay_limit};
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::releases::{PayeeOutcomes, Releases, add_outcomes};
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
@@ -48,13 +48,13 @@ pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) ->
     let (shop, copy) = (|at| PASSENGER + 1 + at, |at| PASSENGER + 1 + VILLAGES + at);
     world.run_for(60_000);
     (0..VILLAGES).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
-    let mut dice = Prng::new(seed, Purpose::Graph);
+    let mut rng = derive_rng(seed, Purpose::Graph);
     for at in 0..VILLAGES {
         pay_limit(&mut world, copy(at), shop(at));
         world.shut_down(copy(at));
         for _ in 0..stops {
             world.begin_link(
-                [PASSENGER, shop(dice.below(VILLAGES.into()) as u32)],
+                [PASSENGER, shop(rng.below(VILLAGES.into()) as u32)],
                 false,
                 30,
                 20_000,

@@ -5,8 +5,9 @@ use super::coverage::State;
 use super::device::Clock;
 use super::disk::Health;
 use super::event::Event;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::world::World;
+use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
 
 /// A fault waits for a device in its target state. It polls about every `WAIT_MS`, and after
@@ -97,12 +98,12 @@ impl World {
         let storm_ms = u64::from(self.scenario.minutes) * 60_000;
         for (kind, times) in self.scenario.faults.clone() {
             let number = kind.number();
-            let mut dice = Prng::new(self.seed, Purpose::Fault(u32::from(number)));
+            let mut rng = derive_rng(self.seed, Purpose::Fault(u32::from(number)));
             for count in 0..times {
-                let at_ms = dice.below(storm_ms);
+                let at_ms = rng.below(storm_ms);
                 self.schedule.after(at_ms, Event::Fault { kind: number, count, waited: 0 });
             }
-            self.fault_rngs.insert(number, dice);
+            self.fault_rngs.insert(number, rng);
         }
     }
 
@@ -110,7 +111,7 @@ impl World {
         if !self.is_stormy() {
             return;
         }
-        let (Some(kind), Some(mut dice)) =
+        let (Some(kind), Some(mut rng)) =
             (Kind::from_number(number), self.fault_rngs.remove(&number))
         else {
             return;
@@ -123,7 +124,7 @@ impl World {
             Kind::ClockJump | Kind::ClockDrift | Kind::NewPhone => sites..all,
             _ => 0..all,
         };
-        let from = dice.between(targets.start.into(), u64::from(targets.end) - 1) as u32;
+        let from = rng.between(targets.start.into(), u64::from(targets.end) - 1) as u32;
         // Some states last only milliseconds, so each fault waits a while for its target state.
         let wanted = State::ALL[(self.seed.wrapping_add(count.into()) % 6) as usize];
         let wanted = wanted.may_meet(kind).then_some(wanted);
@@ -132,24 +133,24 @@ impl World {
             nodes.find(|node| self.is_in_state(*node, wanted))
         });
         if met.is_none() && wanted.is_some() && waited < WAITS_MAX {
-            let wait_ms = dice.between(WAIT_MS / 2, WAIT_MS * 3 / 2);
+            let wait_ms = rng.between(WAIT_MS / 2, WAIT_MS * 3 / 2);
             let waited = waited + 1;
             self.schedule.after(wait_ms, Event::Fault { kind: number, count, waited });
         } else {
             let node = met.unwrap_or(from);
             self.counters.faults += 1;
             self.record_coverage(kind, node);
-            self.inject_fault(kind, node, &mut dice);
+            self.inject_fault(kind, node, &mut rng);
         }
-        self.fault_rngs.insert(number, dice);
+        self.fault_rngs.insert(number, rng);
     }
 
-    fn inject_fault(&mut self, kind: Kind, node: u32, dice: &mut Prng) {
+    fn inject_fault(&mut self, kind: Kind, node: u32, rng: &mut SeededRng) {
         let minute = 60_000;
-        let lasts = |dice: &mut Prng, from, to| dice.between(from * minute, to * minute);
+        let lasts = |rng: &mut SeededRng, from, to| rng.between(from * minute, to * minute);
         let duration_ms = match kind {
             Kind::Crash | Kind::GatewayCrash => {
-                self.node(node).crash_countdown = Some(dice.below(40) as u32);
+                self.node(node).crash_countdown = Some(rng.below(40) as u32);
                 None
             }
             Kind::CrashUnsynced => {
@@ -158,35 +159,35 @@ impl World {
             }
             Kind::FullDisk => {
                 self.node(node).device.disk.health = Health::Full;
-                Some(lasts(dice, 1, 20))
+                Some(lasts(rng, 1, 20))
             }
             Kind::SlowDisk => {
                 self.node(node).device.disk.health = Health::Slow;
-                Some(lasts(dice, 1, 30))
+                Some(lasts(rng, 1, 30))
             }
             Kind::ReadErrors => {
-                self.node(node).device.disk.failing_reads.set(dice.between(1, 20) as u32);
+                self.node(node).device.disk.failing_reads.set(rng.between(1, 20) as u32);
                 None
             }
             Kind::ClockJump => {
                 let days = 3 * 24 * 60 * minute as i64;
-                let most = if dice.percent(50) { 5 * minute as i64 } else { days };
-                let jump = dice.below(2 * most as u64) as i64 - most;
+                let most = if rng.percent(50) { 5 * minute as i64 } else { days };
+                let jump = rng.below(2 * most as u64) as i64 - most;
                 self.node(node).device.clock.offset_ms += jump;
-                Some(lasts(dice, 5, 120))
+                Some(lasts(rng, 5, 120))
             }
             Kind::ClockDrift => {
-                self.node(node).device.clock.drift_ppm = dice.below(40_000) as i64 - 20_000;
+                self.node(node).device.clock.drift_ppm = rng.below(40_000) as i64 - 20_000;
                 None
             }
             Kind::Partition => {
-                let sides = self.nodes.iter().map(|_| dice.percent(50)).collect();
+                let sides = self.nodes.iter().map(|_| rng.percent(50)).collect();
                 self.radio.sides = Some(sides);
                 self.cut_partition_links();
-                Some(lasts(dice, 10, 240))
+                Some(lasts(rng, 10, 240))
             }
             Kind::Night => {
-                let night_ms = dice.between(4 * 60 * minute, 60 * 60 * minute);
+                let night_ms = rng.between(4 * 60 * minute, 60 * 60 * minute);
                 self.radio.silent_until_ms = self.now_ms() + night_ms;
                 (0..self.nodes.len() as u32).for_each(|node| self.cut_links(node));
                 None
@@ -197,7 +198,7 @@ impl World {
             }
             Kind::Jam => {
                 self.radio.jammed = true;
-                Some(lasts(dice, 5, 40))
+                Some(lasts(rng, 5, 40))
             }
             Kind::NewPhone => {
                 self.lose_phone(node);
@@ -205,7 +206,7 @@ impl World {
             }
             Kind::BankRestored => {
                 self.back_up_bank(node);
-                Some(lasts(dice, 2, 30))
+                Some(lasts(rng, 2, 30))
             }
         };
         if let Some(wait_ms) = duration_ms {

@@ -1,8 +1,9 @@
 //! Static network topologies for experiments without movement. Each graph is connected, with at
 //! most six neighbours per node.
 
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use clap::ValueEnum;
+use hundi_seeded::SeededRng;
 use serde::Serialize;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -37,40 +38,40 @@ impl Graph {
         let mut graph = Self { neighbours: vec![BTreeSet::new(); nodes as usize] };
         match shape {
             Shape::Random => {
-                let mut dice = Prng::new(seed, Purpose::Graph);
-                graph.build_sparse(&mut dice);
-                graph.raise_to_minimum_degree(&mut dice);
+                let mut rng = derive_rng(seed, Purpose::Graph);
+                graph.build_sparse(&mut rng);
+                graph.raise_to_minimum_degree(&mut rng);
             }
-            Shape::Sparse => graph.build_sparse(&mut Prng::new(seed, Purpose::Graph)),
+            Shape::Sparse => graph.build_sparse(&mut derive_rng(seed, Purpose::Graph)),
             Shape::Grid => graph.build_grid(nodes),
         }
         graph
     }
 
-    fn build_sparse(&mut self, dice: &mut Prng) {
+    fn build_sparse(&mut self, rng: &mut SeededRng) {
         let nodes = self.neighbours.len();
         let mut links = 0;
         for node in 1..nodes {
             // Terminates because a tree's mean degree is below two, so some earlier node has a free
             // slot.
-            while !self.link(node, dice.below(node as u64) as usize) {}
+            while !self.link(node, rng.below(node as u64) as usize) {}
             links += 1;
         }
         let mut draws = 0;
         while links < nodes * LINKS_PERCENT / 100 && draws < DRAWS_MAX * nodes {
-            let one = dice.below(nodes as u64) as usize;
-            links += usize::from(self.link(one, dice.below(nodes as u64) as usize));
+            let one = rng.below(nodes as u64) as usize;
+            links += usize::from(self.link(one, rng.below(nodes as u64) as usize));
             draws += 1;
         }
     }
 
     /// Adds random links to raise every node to `DEGREE_MIN` neighbours, where possible.
-    fn raise_to_minimum_degree(&mut self, dice: &mut Prng) {
+    fn raise_to_minimum_degree(&mut self, rng: &mut SeededRng) {
         let nodes = self.neighbours.len();
         for node in 0..nodes {
             for _ in 0..DRAWS_MAX {
                 if self.neighbours[node].len() < DEGREE_MIN {
-                    self.link(node, dice.below(nodes as u64) as usize);
+                    self.link(node, rng.below(nodes as u64) as usize);
                 }
             }
         }

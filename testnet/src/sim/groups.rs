@@ -3,7 +3,7 @@
 //! restored and has a wrong clock, and whose escrow inputs are delayed, duplicated or lost. Finally
 //! all members sync and the results are checked.
 
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::restore::OperationsFile;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
@@ -19,6 +19,7 @@ use hundi_journal::hold::{self, Actor, Ending, EscrowId, HoldInput, HoldTerms, M
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_journal::transaction::Key;
 use hundi_ledger::money::{Amount, Currency};
+use hundi_seeded::SeededRng;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +43,7 @@ pub struct Outcome {
 
 struct Experiment {
     world: World,
-    dice: Prng,
+    rng: SeededRng,
     currency: Currency,
     people: Vec<(CustomerId, Group)>,
     /// The message boards of the bank and of two village hubs.
@@ -70,7 +71,7 @@ pub fn run(seed: u64) -> Result<Outcome> {
     let mut experiment = Experiment::new(World::scripted(seed, &scenario)?, seed)?;
     for _ in 0..STEPS {
         experiment.step()?;
-        experiment.world.run_for(experiment.dice.between(100, 40_000));
+        experiment.world.run_for(experiment.rng.between(100, 40_000));
         experiment.world.ensure_no_violation()?;
     }
     experiment.heal()?;
@@ -84,7 +85,7 @@ impl Experiment {
         let accounts: Vec<CustomerId> = bank.customers().keys().copied().take(PEOPLE).collect();
         let mut it = Self {
             world,
-            dice: Prng::new(seed, Purpose::Graph),
+            rng: derive_rng(seed, Purpose::Graph),
             currency,
             people: Vec::new(),
             boards: Default::default(),
@@ -95,7 +96,7 @@ impl Experiment {
         };
         for (who, account) in accounts.into_iter().enumerate() {
             let (me, entropy) =
-                (Person { name: who.to_string(), device: account.to_string() }, it.dice.bytes());
+                (Person { name: who.to_string(), device: account.to_string() }, it.rng.bytes());
             let group = match it.people.first().and_then(|(_, first)| first.invitation()) {
                 Some(invitation) => Group::join(invitation, me, &entropy)?,
                 None => Group::begin("Friends", me, &entropy)?,
@@ -132,23 +133,23 @@ impl Experiment {
     }
 
     fn step(&mut self) -> Result<()> {
-        let who = self.dice.below(PEOPLE as u64) as usize;
+        let who = self.rng.below(PEOPLE as u64) as usize;
         let recent = self.people[who].1.view().bills.into_iter().take(3);
         let bills: Vec<String> = recent.map(|it| it.id).collect();
-        let bill = bills.get(self.dice.below(3) as usize);
+        let bill = bills.get(self.rng.below(3) as usize);
         let pots: Vec<EscrowId> = self.agreed.keys().copied().collect();
-        match (self.dice.below(100), bill, self.dice.pick(&pots)) {
+        match (self.rng.below(100), bill, self.rng.pick(&pots)) {
             (0..25, ..) => {
-                let board = self.dice.below(3) as usize;
+                let board = self.rng.below(3) as usize;
                 self.sync_with_board(who, board, 20)?;
             }
             (25..28, ..) => {
                 let added = Edit::Add {
                     title: "Dinner".to_owned(),
-                    minor: self.dice.between(1, 2_000),
+                    minor: self.rng.between(1, 2_000),
                     at: 0,
                 };
-                self.people[who].1.edit(added, &self.dice.bytes())?;
+                self.people[who].1.edit(added, &self.rng.bytes())?;
                 self.bills.extend(self.people[who].1.view().bills.into_iter().map(|it| it.id));
             }
             (28..42, Some(bill), _) => self.edit(who, bill)?,
@@ -158,7 +159,7 @@ impl Experiment {
                 .in_flight
                 .push(HoldInput::Void { pot, actor: Actor::Account(self.people[who].0) }),
             (75, ..) => self.world.back_up_bank(0),
-            (76, ..) => self.boards[self.dice.below(3) as usize].0.clear(),
+            (76, ..) => self.boards[self.rng.below(3) as usize].0.clear(),
             (77, ..) => self.restore()?,
             (78..80, ..) => self.jump_clock(),
             _ => self.deliver(),
@@ -170,10 +171,10 @@ impl Experiment {
     /// `lost_percent`. Then saves and reloads the member's state.
     fn sync_with_board(&mut self, who: usize, board: usize, lost_percent: u64) -> Result<()> {
         let (group, mut brings) = (&mut self.people[who].1, false);
-        while !self.dice.percent(lost_percent) {
-            let question = group.ask(brings.then(|| self.dice.bytes()).as_ref());
+        while !self.rng.percent(lost_percent) {
+            let question = group.ask(brings.then(|| self.rng.bytes()).as_ref());
             let Ok(answer) = self.boards[board].answer(&question, 0);
-            if self.dice.percent(lost_percent) {
+            if self.rng.percent(lost_percent) {
                 break;
             }
             let heard = group.hear(&answer);
@@ -188,16 +189,16 @@ impl Experiment {
     }
 
     fn edit(&mut self, who: usize, bill: &str) -> Result<()> {
-        let (group, dice) = (&mut self.people[who].1, &mut self.dice);
+        let (group, rng) = (&mut self.people[who].1, &mut self.rng);
         let members = group.view().members;
-        let member = members[dice.below(members.len() as u64) as usize].id.clone();
-        let change = match dice.below(5) {
-            0 => Change::Split(dice.pick(&[Split::Equal, Split::Shares]).unwrap_or_default()),
-            1 => Change::Weight(member, dice.below(3)),
+        let member = members[rng.below(members.len() as u64) as usize].id.clone();
+        let change = match rng.below(5) {
+            0 => Change::Split(rng.pick(&[Split::Equal, Split::Shares]).unwrap_or_default()),
+            1 => Change::Weight(member, rng.below(3)),
             2 => Change::ToMember(member),
-            _ => Change::Sum(dice.between(1, 2_000)),
+            _ => Change::Sum(rng.between(1, 2_000)),
         };
-        Ok(group.edit(Edit::Bill(bill.to_owned(), change), &dice.bytes())?)
+        Ok(group.edit(Edit::Bill(bill.to_owned(), change), &rng.bytes())?)
     }
 
     /// Starts a new attempt to collect the bill, as this member sees it. The journal must reject it
@@ -232,7 +233,7 @@ impl Experiment {
             payers,
             payee: Some(payee),
             opened_at: self.now(),
-            deadline: Some(self.now() + self.dice.between(OPEN_S / 6, OPEN_S)),
+            deadline: Some(self.now() + self.rng.between(OPEN_S / 6, OPEN_S)),
         };
         self.agreed.insert(pot, terms.clone());
         self.in_flight
@@ -309,14 +310,14 @@ impl Experiment {
     /// then crash before persisting them.
     fn deliver(&mut self) {
         for input in std::mem::take(&mut self.in_flight) {
-            if self.dice.percent(25) {
+            if self.rng.percent(25) {
                 self.in_flight.push(input.clone());
             }
-            if self.dice.percent(80) {
+            if self.rng.percent(80) {
                 self.world.send_to_bank(0, Input::Hold(input));
             }
         }
-        if self.dice.percent(10) {
+        if self.rng.percent(10) {
             self.world.crash_bank(0);
             self.world.start_bank(0);
         }

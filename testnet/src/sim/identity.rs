@@ -1,6 +1,6 @@
 //! Derives the network definition, bank keys and device keys from the run's seed.
 
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::record::network::Network;
 use hundi_ledger::seal::SealingSecret;
@@ -41,14 +41,14 @@ impl Identity {
 }
 
 fn secrets(seed: u64, number: u32) -> (SecretKey, SealingSecret) {
-    let mut dice = Prng::new(seed, Purpose::Key(number));
-    (SecretKey::from_seed(&dice.bytes()), SealingSecret::from_bytes(&dice.bytes()))
+    let mut rng = derive_rng(seed, Purpose::Key(number));
+    (SecretKey::from_seed(&rng.bytes()), SealingSecret::from_bytes(&rng.bytes()))
 }
 
 /// Returns a bank's signing and decryption secrets.
 pub(super) fn bank(seed: u64, number: BankNumber) -> Bank {
     let secret =
-        |of| Prng::new(seed, Purpose::Key(BANK_KEYS + 8 * u32::from(number.0) + of)).bytes();
+        |of| derive_rng(seed, Purpose::Key(BANK_KEYS + 8 * u32::from(number.0) + of)).bytes();
     Bank { number, name: "Bank", seeds: [0, 1, 2, 3].map(secret) }
 }
 

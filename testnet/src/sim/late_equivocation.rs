@@ -4,7 +4,7 @@
 //! receives only filtered records does not.
 
 use super::people::LIMIT;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::releases::Releases;
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
@@ -47,8 +47,8 @@ pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Lo
     go_online(&mut world, [FIRST_PAYEE]);
     ensure!(count(&world) == (1, 1), "the first payment is not settled");
 
-    let mut dice = Prng::new(seed, Purpose::Graph);
-    let phases: Vec<u64> = (0..SHOPS).map(|_| dice.below(sync_minutes.into())).collect();
+    let mut rng = derive_rng(seed, Purpose::Graph);
+    let phases: Vec<u64> = (0..SHOPS).map(|_| rng.below(sync_minutes.into())).collect();
     for minute in 0..sync_minutes + SHOPS * MINUTES_PER_VISIT {
         let is_due = |at: &u32| phases[*at as usize] == u64::from(minute % sync_minutes);
         go_online(&mut world, (0..SHOPS).filter(is_due).map(shop));

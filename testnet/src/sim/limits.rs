@@ -2,7 +2,7 @@
 //! bank. It runs complete devices and a bank for three weeks.
 
 use super::people::LIMIT;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::scenario::{Fixed, Scenario};
 use super::world::World;
 use crate::town::process::check_interrupted;
@@ -11,6 +11,7 @@ use anyhow::{Context, Result};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::{Input, OperationKind};
 use hundi_ledger::money::Amount;
+use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
 use std::time::Instant;
@@ -41,7 +42,7 @@ pub fn weeks(seeds: u64) -> Result<Report> {
         let hours =
             lived.collect::<Result<Vec<Hours>>>()?.into_iter().fold(Hours::default(), Hours::and);
         let thousandths = hours.without * 1_000 / hours.all.max(1);
-        let without = format!("{}.{}", thousandths / 10, thousandths % 10);
+        let without = hundi_decimal::format(thousandths, 1);
         let (left, payments) = (hours.in_hand / hours.all.max(1), hours.paid + hours.refused);
         table = table.row(&[&life.name, &hours.all, &without, &left, &payments, &hours.refused]);
         lives.push(json!({ "life": life, "hours": hours }));
@@ -161,7 +162,7 @@ pub fn run(seed: u64, life: &Life) -> Result<Hours> {
     Experiment {
         world,
         life: *life,
-        dice: Prng::new(seed, Purpose::Graph),
+        rng: derive_rng(seed, Purpose::Graph),
         hours: Hours::default(),
     }
     .run()
@@ -176,7 +177,7 @@ const COURIER: u32 = 3;
 struct Experiment {
     world: World,
     life: Life,
-    dice: Prng,
+    rng: SeededRng,
     hours: Hours,
 }
 
@@ -187,7 +188,7 @@ impl Experiment {
         }
         self.link_for(PHONE, GATEWAY, MEETING_MS);
         let every = self.life.every_h;
-        let mut next = self.dice.between(every.div_ceil(2), every);
+        let mut next = self.rng.between(every.div_ceil(2), every);
         let mut reports = None;
         for hour in 1..=24 * DAYS {
             self.world.skip_idle_time(HOUR_MS);
@@ -197,12 +198,12 @@ impl Experiment {
                 reports = None;
             }
             if hour == next {
-                next += self.dice.between(every.div_ceil(2), every);
-                if self.dice.percent(self.life.courier_percent) {
+                next += self.rng.between(every.div_ceil(2), every);
+                if self.rng.percent(self.life.courier_percent) {
                     self.link_for(PHONE, COURIER, MEETING_MS);
-                    reports = Some(self.dice.between(hour + 1, next - 1).max(hour + 1));
+                    reports = Some(self.rng.between(hour + 1, next - 1).max(hour + 1));
                 } else {
-                    let cut = self.dice.percent(self.life.cut_percent);
+                    let cut = self.rng.percent(self.life.cut_percent);
                     self.link_for(PHONE, GATEWAY, if cut { 600 } else { MEETING_MS });
                 }
             }
@@ -229,7 +230,7 @@ impl Experiment {
 
     /// Makes one purchase, then deposits the weekly wage if `wage` is set.
     fn make_purchase(&mut self, wage: bool) -> Result<()> {
-        let minor = self.dice.pick(&[500, 1_000, 2_000, 4_000]).context("a price")?;
+        let minor = self.rng.pick(&[500, 1_000, 2_000, 4_000]).context("a price")?;
         self.world.request_payment(SHOP, PHONE, minor);
         let shown = self.world.read_requests();
         let before = self.world.counters.payments;

@@ -1,8 +1,9 @@
 //! Mobility model: each person travels between random points, and stays at each for a while. It
 //! uses only integer centimetres, so that results are identical on every machine.
 
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::scenario::Radio;
+use hundi_seeded::SeededRng;
 
 /// A position, in centimetres east and north of the town centre.
 pub(super) type Point = (i64, i64);
@@ -26,7 +27,7 @@ pub(super) enum Habit {
 
 /// A node's current journey and movement pattern.
 pub(super) struct Mover {
-    dice: Prng,
+    rng: SeededRng,
     habit: Habit,
     village: u32,
     /// The village whose market this person visits.
@@ -47,15 +48,15 @@ fn village_centre(village: u32) -> Point {
 impl Mover {
     /// Places node `number` in `village`.
     pub(super) fn new(seed: u64, number: u32, village: u32, habit: Habit, radio: &Radio) -> Self {
-        let mut dice = Prng::new(seed, Purpose::Movement(number));
+        let mut rng = derive_rng(seed, Purpose::Movement(number));
         let at = match habit {
             Habit::Stays => village_centre(village),
-            _ => random_point(&mut dice, village, radio),
+            _ => random_point(&mut rng, village, radio),
         };
-        let leaves_ms = dice.between(0, 600_000);
+        let leaves_ms = rng.between(0, 600_000);
         let (from, to, left_ms, arrives_ms) = (at, at, 0, 0);
         Self {
-            dice,
+            rng,
             habit,
             village,
             market: 0,
@@ -94,22 +95,22 @@ impl Mover {
         let minute = 60_000;
         let (village, cm_per_s, stays_ms) = match self.habit {
             Habit::Stays => return,
-            Habit::Villager if !self.away && self.dice.percent(6) => {
-                (self.market, 130, self.dice.between(10, 40) * minute)
+            Habit::Villager if !self.away && self.rng.percent(6) => {
+                (self.market, 130, self.rng.between(10, 40) * minute)
             }
-            Habit::Villager => (self.village, 130, self.dice.between(1, 8) * minute),
+            Habit::Villager => (self.village, 130, self.rng.between(1, 8) * minute),
             Habit::Commuter => {
                 let there = if self.away { self.village } else { 0 };
-                (there, 900, self.dice.between(15, 60) * minute)
+                (there, 900, self.rng.between(15, 60) * minute)
             }
             Habit::Bus => {
-                let there = if self.away { self.dice.below(u64::from(villages)) as u32 } else { 0 };
-                (there, 1_200, self.dice.between(1, 4) * minute)
+                let there = if self.away { self.rng.below(u64::from(villages)) as u32 } else { 0 };
+                (there, 1_200, self.rng.between(1, 4) * minute)
             }
         };
         self.away = !self.away && village == self.market;
         self.from = self.to;
-        self.to = random_point(&mut self.dice, village, radio);
+        self.to = random_point(&mut self.rng, village, radio);
         let way = distance_squared(self.from, self.to).isqrt();
         self.left_ms = now_ms;
         self.arrives_ms = now_ms + way * 1000 / cm_per_s;
@@ -117,10 +118,10 @@ impl Mover {
     }
 }
 
-fn random_point(dice: &mut Prng, village: u32, radio: &Radio) -> Point {
+fn random_point(rng: &mut SeededRng, village: u32, radio: &Radio) -> Point {
     let (x, y) = village_centre(village);
     let reach = u64::from(radio.village_m) * 100;
-    let mut off = || dice.below(2 * reach + 1) as i64 - reach as i64;
+    let mut off = || rng.below(2 * reach + 1) as i64 - reach as i64;
     (x + off(), y + off())
 }
 

@@ -4,7 +4,6 @@
 use super::couriers::BOX;
 use super::event::Event;
 use super::movement::{Mover, Point, distance_squared};
-use super::random::Prng;
 use super::ways::Connectivity;
 use super::world::{Phase, World};
 use super::{Invariant, Violation};
@@ -12,6 +11,7 @@ use hundi_engine::output::CloseReason;
 use hundi_engine::parcel::ParcelReceiver;
 use hundi_engine::{Acceptance, Input, LinkId, LinkKind};
 use hundi_ledger::sync::TAG_ITEM;
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of links per gateway.
@@ -42,7 +42,7 @@ pub(super) struct Link {
 
 /// State of the simulated network: node positions, links and partitions.
 pub(super) struct RadioState {
-    pub(super) dice: Prng,
+    pub(super) rng: SeededRng,
     pub(super) movers: Vec<Mover>,
     pub(super) links: BTreeMap<u64, Link>,
     next: u64,
@@ -58,10 +58,10 @@ pub(super) struct RadioState {
 }
 
 impl RadioState {
-    pub(super) fn new(dice: Prng, movers: Vec<Mover>) -> Self {
+    pub(super) fn new(rng: SeededRng, movers: Vec<Mover>) -> Self {
         let cell_of = vec![None; movers.len()];
         Self {
-            dice,
+            rng,
             movers,
             links: BTreeMap::new(),
             next: 0,
@@ -128,10 +128,10 @@ impl World {
         if way != Connectivity::Village {
             return self.try_uplink(node, way);
         }
-        let wait_ms = self.radio.dice.between(wait_ms / 2, wait_ms * 3 / 2);
+        let wait_ms = self.radio.rng.between(wait_ms / 2, wait_ms * 3 / 2);
         let silent = self.radio.silent_until_ms;
         if silent > self.now_ms() {
-            let late = self.radio.dice.between(0, wait_ms);
+            let late = self.radio.rng.between(0, wait_ms);
             return self.schedule.at(silent + late, Event::Scan { node });
         }
         self.schedule.after(wait_ms, Event::Scan { node });
@@ -156,7 +156,7 @@ impl World {
         for other in self.radio.nearby_nodes(node) {
             if self.can_connect(node, other)
                 && distance_squared(here, self.position(other)) <= reach
-                && !self.radio.dice.percent(loss)
+                && !self.radio.rng.percent(loss)
             {
                 self.connect(node, other);
             }
@@ -185,13 +185,13 @@ impl World {
     /// Opens a Wi-Fi or Bluetooth link with random latency and duration between two nodes in range.
     fn connect(&mut self, a: u32, b: u32) {
         let radio = self.scenario.radio;
-        let dice = &mut self.radio.dice;
-        let wifi = dice.percent(u64::from(radio.wifi_percent));
+        let rng = &mut self.radio.rng;
+        let wifi = rng.percent(u64::from(radio.wifi_percent));
         let (latency_ms, bytes_per_s, lasts_ms) = if wifi {
-            (dice.between(2, 15), 1_000_000, dice.between(60_000, 1_200_000))
+            (rng.between(2, 15), 1_000_000, rng.between(60_000, 1_200_000))
         } else {
-            let lasts_ms = 1_000 * dice.between(3, u64::from(radio.contact_s));
-            (dice.between(20, 90), 20_000, lasts_ms)
+            let lasts_ms = 1_000 * rng.between(3, u64::from(radio.contact_s));
+            (rng.between(20, 90), 20_000, lasts_ms)
         };
         let link = self.begin_link([a, b], wifi, latency_ms, bytes_per_s);
         if self.is_steady() {
@@ -211,7 +211,7 @@ impl World {
         self.radio.next += 1;
         self.counters.contacts += 1;
         let id = self.radio.next;
-        let handshake_hash = self.radio.dice.bytes();
+        let handshake_hash = self.radio.rng.bytes();
         let (up, free_ms, since_ms) = ([false; 2], [0; 2], self.schedule.now_ms());
         let link = Link {
             ends,
@@ -340,8 +340,8 @@ impl World {
         for id in links.into_iter().filter(|id| Some(*id) != from) {
             let Some(link) = self.radio.links.get(&id).filter(|link| link.gossip) else { continue };
             let (end, latency_ms) = (1 - link.end_of(node) as u8, link.latency_ms);
-            let dice = &mut self.radio.dice;
-            let copies = match dice.below(100) {
+            let rng = &mut self.radio.rng;
+            let copies = match rng.below(100) {
                 lost if lost < u64::from(self.scenario.radio.loss_percent) => 0,
                 twice if twice >= 95 => 2,
                 _ => 1,
@@ -349,7 +349,7 @@ impl World {
             self.counters.gossips += copies.max(1);
             self.counters.gossip_bytes += copies.max(1) * bytes.len() as u64;
             for _ in 0..copies {
-                let wait_ms = latency_ms + dice.between(0, 400);
+                let wait_ms = latency_ms + rng.between(0, 400);
                 let event = Event::Gossip { link: id, end, bytes: bytes.to_vec() };
                 self.schedule.after(wait_ms, event);
             }

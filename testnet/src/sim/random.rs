@@ -1,8 +1,7 @@
 //! Seeded PRNG streams. Each part of a run derives its own stream from the seed, so disabling one
 //! part leaves the others unchanged. Shrinking a failing run relies on this.
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 
 const CONTEXT: &str = "hundi testnet simulator stream v1";
 
@@ -72,46 +71,11 @@ impl Purpose {
     }
 }
 
-/// A deterministic stream of pseudorandom numbers.
-#[derive(Clone, Debug)]
-pub(super) struct Prng(ChaCha8Rng);
-
-impl Prng {
-    /// Derives the stream for `purpose` from the run's seed.
-    pub(super) fn new(seed: u64, purpose: Purpose) -> Self {
-        let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
-        hasher.update(&seed.to_le_bytes()).update(&purpose.bytes());
-        Self(ChaCha8Rng::from_seed(*hasher.finalize().as_bytes()))
-    }
-
-    /// Returns a number below `bound`, or 0 if `bound` is 0. The modulo bias is below one in a
-    /// billion for every bound used here.
-    pub(super) fn below(&mut self, bound: u64) -> u64 {
-        let drawn = self.0.next_u64();
-        if bound == 0 { 0 } else { drawn % bound }
-    }
-
-    /// Returns a number in `low..=high`.
-    pub(super) fn between(&mut self, low: u64, high: u64) -> u64 {
-        low + self.below(high.saturating_sub(low) + 1)
-    }
-
-    /// Returns `true` with a probability of `percent` in 100.
-    pub(super) fn percent(&mut self, percent: u64) -> bool {
-        self.below(100) < percent
-    }
-
-    /// Returns a random element, or `None` if the slice is empty.
-    pub(super) fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
-        from.get(self.below(from.len() as u64) as usize).copied()
-    }
-
-    /// Returns 32 random bytes.
-    pub(super) fn bytes(&mut self) -> [u8; 32] {
-        let mut bytes = [0; 32];
-        self.0.fill_bytes(&mut bytes);
-        bytes
-    }
+/// Derives the stream for `purpose` from the run's seed.
+pub(super) fn derive_rng(seed: u64, purpose: Purpose) -> SeededRng {
+    let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
+    hasher.update(&seed.to_le_bytes()).update(&purpose.bytes());
+    SeededRng::from_key(*hasher.finalize().as_bytes())
 }
 
 #[cfg(test)]
@@ -120,7 +84,7 @@ mod tests {
 
     #[test]
     fn streams_depend_only_on_seed_and_purpose() {
-        let first = |seed, purpose| Prng::new(seed, purpose).bytes();
+        let first = |seed, purpose| derive_rng(seed, purpose).bytes();
         assert_eq!(first(1, Purpose::Radio), first(1, Purpose::Radio));
         assert_ne!(first(1, Purpose::Radio), first(2, Purpose::Radio));
         assert_ne!(first(1, Purpose::Radio), first(1, Purpose::People));

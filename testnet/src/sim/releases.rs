@@ -1,7 +1,7 @@
 //! Mixed software releases: selects the nodes that use the earlier protocol, which lacks alert sync
 //! and gateway filtering, and configures the others. [`compare`] measures the effect on payees.
 
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::scenario::Scenario;
 use super::world::World;
 use anyhow::{Context, Result};
@@ -42,8 +42,8 @@ impl Releases {
     /// older recorded runs reproducible.
     pub(super) fn random(seed: u64, scenario: &Scenario) -> Self {
         let mixes = [Self::CURRENT, Self::CURRENT, Self::MIXED, Self::new(50, 50)];
-        let mix = Prng::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
-        let has_villages = scenario.visits && Prng::new(seed, Purpose::Villages).percent(40);
+        let mix = derive_rng(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
+        let has_villages = scenario.visits && derive_rng(seed, Purpose::Villages).percent(40);
         Self { has_villages, ..mix }
     }
 
@@ -61,7 +61,7 @@ impl Releases {
             None => self.earlier_phones_percent,
         };
         match gateway_of {
-            _ if Prng::new(seed, Purpose::Release(node)).percent(percent) => {
+            _ if derive_rng(seed, Purpose::Release(node)).percent(percent) => {
                 Control::EarlierRelease
             }
             Some(bank) => Control::Filter { bank, full_sync: FullSync::default() },

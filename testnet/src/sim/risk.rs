@@ -4,7 +4,7 @@
 //! It uses the real bank, including renewals and the loss rule, and signs every payment. The people
 //! and their phones are synthetic; see `docs/internals/simulator.md` for what the results can show.
 
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use crate::town::process::check_interrupted;
 use crate::town::report::{Report, Table};
 use anyhow::{Context, Result};
@@ -21,6 +21,7 @@ use hundi_risk::cases::{self, Case};
 use hundi_risk::life::{AccountHistory, Device, Payment, PaymentSource, YEAR};
 use hundi_risk::limit::Tiers;
 use hundi_risk::train::train;
+use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
 use std::path::Path;
@@ -83,9 +84,7 @@ pub fn compare(people: u32, seed: u64, file: Option<&Path>) -> Result<Report> {
         "",
         &["limits", "cheats", "shops lost", "% of hours without", "% of payments refused"],
     );
-    let percent = |part: u64, all: u64| {
-        format!("{}.{}", part * 100 / all.max(1), part * 1_000 / all.max(1) % 10)
-    };
+    let percent = |part: u64, all: u64| hundi_decimal::format(part * 1_000 / all.max(1), 1);
     let mut runs = Vec::new();
     for (name, limits) in ways {
         let (it, _) = live(people, seed.wrapping_add(1), limits)?;
@@ -111,7 +110,7 @@ pub fn compare(people: u32, seed: u64, file: Option<&Path>) -> Result<Report> {
 /// A simulated customer. Each has its own PRNG, so that its demand does not depend on the limit
 /// policy.
 struct Citizen {
-    dice: Prng,
+    rng: SeededRng,
     phone: Person,
     life: AccountHistory,
     /// Mean hours between contacts with the bank, and between payments.
@@ -131,17 +130,17 @@ impl Citizen {
     /// Creates a random customer. One in twelve double-spends. Of those, 60% join for that purpose
     /// and act early, with low verification tiers; the rest look ordinary, but half have an earlier
     /// dispute. One in ten of all other customers has a dispute.
-    fn new(mut dice: Prng, phone: Person) -> Self {
-        let since = START + dice.below(24 * DAYS.0) * HOUR;
-        let (is_cheat, is_quick) = (dice.below(12) == 0, dice.percent(60));
+    fn new(mut rng: SeededRng, phone: Person) -> Self {
+        let since = START + rng.below(24 * DAYS.0) * HOUR;
+        let (is_cheat, is_quick) = (rng.below(12) == 0, rng.percent(60));
         let is_quick = is_cheat && is_quick;
         let tiers: &[u8] = if is_quick { &[0, 0, 0, 1, 1, 2] } else { &[0, 1, 1, 2, 2, 2, 3] };
         let (tier, waits) = (
-            dice.pick(tiers).unwrap_or(0),
-            if is_quick { dice.between(3, 40) } else { dice.between(30, 150) },
+            rng.pick(tiers).unwrap_or(0),
+            if is_quick { rng.between(3, 40) } else { rng.between(30, 150) },
         );
-        let disputed = since + dice.below(if is_cheat { waits } else { DAYS.0 }) * DAY;
-        let disputes = dice
+        let disputed = since + rng.below(if is_cheat { waits } else { DAYS.0 }) * DAY;
+        let disputes = rng
             .percent(if is_cheat && !is_quick { 50 } else { 10 })
             .then_some(disputed..disputed + YEAR);
         let devices = vec![Device { since, ..Device::default() }];
@@ -154,13 +153,13 @@ impl Citizen {
             ..AccountHistory::default()
         };
         let every_h = (
-            dice.pick(&[12, 24, 24, 48]).unwrap_or(24),
-            dice.between(18, if is_quick { 240 } else { 96 }),
+            rng.pick(&[12, 24, 24, 48]).unwrap_or(24),
+            rng.between(18, if is_quick { 240 } else { 96 }),
         );
         let (usual, strikes) =
-            (dice.pick(&[20, 40, 80, 160]).unwrap_or(40), is_cheat.then_some(since + waits * DAY));
+            (rng.pick(&[20, 40, 80, 160]).unwrap_or(40), is_cheat.then_some(since + waits * DAY));
         Self {
-            dice,
+            rng,
             phone,
             life,
             every_h,
@@ -208,13 +207,13 @@ impl Citizen {
 struct BankDriver {
     bank: Bank,
     keys: Keys,
-    dice: Prng,
+    rng: SeededRng,
     now: u64,
 }
 
 impl BankDriver {
     fn handle(&mut self, input: Input) -> Result<()> {
-        Ok(self.bank.handle(self.now, self.dice.bytes(), input, &self.keys).map(drop)?)
+        Ok(self.bank.handle(self.now, self.rng.bytes(), input, &self.keys).map(drop)?)
     }
 
     /// Opens an account with ample funds, and enrols the phone.
@@ -281,7 +280,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
         Person::of_seed(
             network.id(),
             secrets.sealing().public(),
-            Prng::new(seed, Purpose::Key(number)).bytes(),
+            derive_rng(seed, Purpose::Key(number)).bytes(),
         )
     };
     let bank =
@@ -289,7 +288,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
     let mut bank = BankDriver {
         bank,
         keys: secrets.keys(),
-        dice: Prng::new(seed, Purpose::Entropy(0)),
+        rng: derive_rng(seed, Purpose::Entropy(0)),
         now: START,
     };
     secrets.founding(&network.id()).into_iter().try_for_each(|input| bank.handle(input))?;
@@ -297,7 +296,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
     shops.iter().try_for_each(|shop| bank.enrol(shop))?;
     let shops: Vec<Payee> = shops.iter().map(Payee::from).collect();
     let mut town: Vec<Citizen> = (0..people)
-        .map(|it| Citizen::new(Prng::new(seed, Purpose::Movement(it)), phone(it)))
+        .map(|it| Citizen::new(derive_rng(seed, Purpose::Movement(it)), phone(it)))
         .collect();
     let (mut outcome, mut promised, end) = (Outcome::default(), Vec::new(), START + DAYS.0 * DAY);
     for now in (START..end + DAYS.1 * DAY).step_by(HOUR as usize) {
@@ -314,7 +313,7 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
             if now == who.next_contact || who.cheats_at == Some(now) {
                 bank.sync_phone(who, limits)?;
                 who.next_contact +=
-                    who.dice.between(who.every_h.0 / 2, who.every_h.0 * 3 / 2) * HOUR;
+                    who.rng.between(who.every_h.0 / 2, who.every_h.0 * 3 / 2) * HOUR;
             }
             let in_hand: u64 = who.usable_grants(now).iter().map(|(_, left)| left).sum();
             if who.cheats_at == Some(now) {
@@ -330,8 +329,8 @@ pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case
                 outcome.cheats += u64::from(in_hand > 0);
                 continue;
             }
-            let wants = (who.dice.below(who.every_h.1) == 0).then(|| {
-                who.usual * UNIT * who.dice.pick(&[1, 1, 1, 1, 1, 2, 2, 4, 10]).unwrap_or(1)
+            let wants = (who.rng.below(who.every_h.1) == 0).then(|| {
+                who.usual * UNIT * who.rng.pick(&[1, 1, 1, 1, 1, 2, 2, 4, 10]).unwrap_or(1)
             });
             let paid =
                 wants.and_then(|minor| Some((who.pay(shops[0], minor, now).first()?.0, minor)));

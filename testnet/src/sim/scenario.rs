@@ -3,9 +3,10 @@
 
 use super::adversary::Kind as Adversary;
 use super::fault::Kind as Fault;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::ways::Ways;
 use anyhow::{Context, Result, ensure};
+use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -90,18 +91,18 @@ impl Scenario {
     /// # Errors
     /// Fails if the overrides have unknown fields or invalid values.
     pub fn of(seed: u64, fixed: &Fixed) -> Result<Self> {
-        let mut dice = Prng::new(seed, Purpose::Mix);
-        let nodes = dice.between(12, 20) as u32;
+        let mut rng = derive_rng(seed, Purpose::Mix);
+        let nodes = rng.between(12, 20) as u32;
         let nodes = fixed.nodes.unwrap_or(nodes);
-        let gateways = fixed.gateways.unwrap_or(dice.between(1, 2) as u32);
-        let drawn = dice.pick(&[30, 45, 60, 90]).unwrap_or(60);
+        let gateways = fixed.gateways.unwrap_or(rng.between(1, 2) as u32);
+        let drawn = rng.pick(&[30, 45, 60, 90]).unwrap_or(60);
         let minutes = fixed.hours.map_or(drawn, |hours| 60 * hours);
-        let mut scenario = Self::random(&mut dice, nodes, gateways, minutes);
+        let mut scenario = Self::random(&mut rng, nodes, gateways, minutes);
         // A recorded scenario always has `radio`. Add no random extras to it, so that older
         // recordings stay reproducible.
         let recorded = fixed.parts.as_ref().is_some_and(|parts| parts.get("radio").is_some());
         if !recorded {
-            scenario.add_random_extras(&mut Prng::new(seed, Purpose::WaysMix));
+            scenario.add_random_extras(&mut derive_rng(seed, Purpose::WaysMix));
         }
         let scenario = match &fixed.parts {
             Some(parts) => scenario.with_overrides(parts)?,
@@ -111,36 +112,36 @@ impl Scenario {
         Ok(scenario)
     }
 
-    fn random(dice: &mut Prng, nodes: u32, gateways: u32, minutes: u32) -> Self {
+    fn random(rng: &mut SeededRng, nodes: u32, gateways: u32, minutes: u32) -> Self {
         let villages = 1 + nodes / 12;
-        let short = dice.percent(20);
+        let short = rng.percent(20);
         let radio = Radio {
             villages: if nodes > 100 { 1 + nodes / 200 } else { villages },
             village_m: if nodes > 100 { 150 } else { 50 },
-            range_m: dice.between(25, 50) as u32,
-            loss_percent: dice.between(0, 25) as u8,
-            wifi_percent: dice.pick(&[0, 20, 50, 100]).unwrap_or(20),
-            scan_s: dice.between(20, 90) as u32,
-            contact_s: dice.between(15, 90) as u32,
-            links_max: dice.between(3, 6) as u32,
+            range_m: rng.between(25, 50) as u32,
+            loss_percent: rng.between(0, 25) as u8,
+            wifi_percent: rng.pick(&[0, 20, 50, 100]).unwrap_or(20),
+            scan_s: rng.between(20, 90) as u32,
+            contact_s: rng.between(15, 90) as u32,
+            links_max: rng.between(3, 6) as u32,
         };
         let mut faults = BTreeMap::new();
         for fault in Fault::ALL {
-            if dice.percent(50) {
-                faults.insert(fault, 1 + dice.below(u64::from(fault.occurrences_max())) as u32);
+            if rng.percent(50) {
+                faults.insert(fault, 1 + rng.below(u64::from(fault.occurrences_max())) as u32);
             }
         }
-        let banks = if gateways > 1 && dice.percent(50) { 2 } else { 1 };
+        let banks = if gateways > 1 && rng.percent(50) { 2 } else { 1 };
         let third = u64::from(nodes / 3);
-        let count = if dice.percent(25) { 0 } else { dice.between(1, third) };
+        let count = if rng.percent(25) { 0 } else { rng.between(1, third) };
         // Few invariants hold for a compromised bank, so use one only if a second bank can be
         // checked.
         let alone = |kind: &Adversary| banks > 1 || *kind != Adversary::TwoFacedBank;
         let kinds: Vec<Adversary> = Adversary::of_the_mix().filter(alone).collect();
-        let draw = |_| dice.pick(&kinds);
+        let draw = |_| rng.pick(&kinds);
         let mut adversaries: Vec<Adversary> = (0..count).filter_map(draw).collect();
         if banks > 1
-            && dice.percent(30)
+            && rng.percent(30)
             && let Some(first) = adversaries.first_mut()
         {
             *first = Adversary::TwoFacedBank;
@@ -165,15 +166,15 @@ impl Scenario {
 
     /// Adds usage patterns, bank visits and further adversaries. They use a separate PRNG stream,
     /// so that scenarios recorded without them stay reproducible.
-    fn add_random_extras(&mut self, dice: &mut Prng) {
-        self.ways = Ways::random(dice, self.nodes);
+    fn add_random_extras(&mut self, rng: &mut SeededRng) {
+        self.ways = Ways::random(rng, self.nodes);
         self.visits = true;
-        let joins = dice.percent(25) && self.adversaries.len() < self.nodes as usize / 3;
-        self.adversaries.extend(dice.pick(&Adversary::DRAWN_SEPARATELY).filter(|_| joins));
-        if dice.percent(50) {
-            self.ways.standing = dice.between(1, u64::from(self.nodes.min(100)) / 2) as u32;
+        let joins = rng.percent(25) && self.adversaries.len() < self.nodes as usize / 3;
+        self.adversaries.extend(rng.pick(&Adversary::DRAWN_SEPARATELY).filter(|_| joins));
+        if rng.percent(50) {
+            self.ways.standing = rng.between(1, u64::from(self.nodes.min(100)) / 2) as u32;
         }
-        self.ways.cash = dice.between(2, 20) as u32;
+        self.ways.cash = rng.between(2, 20) as u32;
     }
 
     /// Returns this scenario with the given JSON fields overridden.

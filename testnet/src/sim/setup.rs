@@ -13,7 +13,7 @@ use super::identity::{Identity, network};
 use super::movement::{Habit, Mover};
 use super::people::{LIMIT, PendingCommand};
 use super::radio::RadioState;
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::recorder::Recorder;
 use super::releases::Releases;
 use super::report::Counters;
@@ -63,11 +63,11 @@ impl World {
             trace: Trace::new(),
             nodes: Vec::new(),
             hosts: Vec::new(),
-            radio: RadioState::new(Prng::new(seed, Purpose::Radio), movers),
-            people_rng: Prng::new(seed, Purpose::People),
-            ways_rng: Prng::new(seed, Purpose::Ways),
+            radio: RadioState::new(derive_rng(seed, Purpose::Radio), movers),
+            people_rng: derive_rng(seed, Purpose::People),
+            ways_rng: derive_rng(seed, Purpose::Ways),
             slept_ms: 0,
-            disk_rngs: (0..count).map(|node| Prng::new(seed, Purpose::Disk(node))).collect(),
+            disk_rngs: (0..count).map(|node| derive_rng(seed, Purpose::Disk(node))).collect(),
             fault_rngs: BTreeMap::new(),
             adversary_rngs: BTreeMap::new(),
             truth: GroundTruth::default(),
@@ -140,7 +140,7 @@ impl World {
             }
         }
         if scheme.is_some() {
-            self.adversary_rngs.insert(node, Prng::new(self.seed, Purpose::Adversary(node)));
+            self.adversary_rngs.insert(node, derive_rng(self.seed, Purpose::Adversary(node)));
         }
         self.nodes.push(Node {
             device,

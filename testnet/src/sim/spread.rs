@@ -4,13 +4,14 @@
 //! measurement.
 
 use super::graph::{Graph, Shape};
-use super::random::{Prng, Purpose};
+use super::random::{Purpose, derive_rng};
 use super::scenario::{Fixed, Scenario};
 use super::scripted::{Arrivals, ScannedRequest};
 use super::world::{Phase, World};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use hundi_ledger::id::Hash;
+use hundi_seeded::SeededRng;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -139,7 +140,7 @@ struct Experiment {
     setting: Setting,
     world: World,
     graph: Graph,
-    dice: Prng,
+    rng: SeededRng,
     /// Node number of the first phone. Gateways have the lower numbers.
     first: u32,
     /// The double spender's phone and its clone.
@@ -155,20 +156,20 @@ impl Experiment {
         let (other, diameter) = graph.farthest(one);
         let cheats = [first + one, first + other];
         world.clone_phone(cheats[0], cheats[1])?;
-        let mut dice = Prng::new(seed, Purpose::Graph);
+        let mut rng = derive_rng(seed, Purpose::Graph);
         if setting.links == Links::Meetings {
             world.phase = Phase::Storm; // Enables movement and radio scans.
         } else {
             for [a, b] in graph.links() {
                 let (gossip, latency_ms, bytes_per_s) = match setting.links {
-                    Links::Wifi => (true, dice.between(2, 15), 1_000_000),
-                    _ => (false, dice.between(20, 90), 20_000),
+                    Links::Wifi => (true, rng.between(2, 15), 1_000_000),
+                    _ => (false, rng.between(20, 90), 20_000),
                 };
                 world.begin_link([first + a, first + b], gossip, latency_ms, bytes_per_s);
             }
         }
         let diameter = if setting.links == Links::Meetings { 0 } else { u64::from(diameter) };
-        Ok(Self { setting, world, graph, dice, first, cheats, diameter })
+        Ok(Self { setting, world, graph, rng, first, cheats, diameter })
     }
 
     fn run(mut self) -> Result<Spread> {
@@ -217,13 +218,13 @@ impl Experiment {
         };
         let near: Vec<u32> =
             near.into_iter().filter(|it| *it >= self.first && !self.cheats.contains(it)).collect();
-        self.dice.pick(&near)
+        self.rng.pick(&near)
     }
 
     /// Has a random honest phone pay a neighbour, and measures propagation and traffic.
     fn measure_payment(&mut self) -> Result<(Wave, Traffic)> {
         for _ in 0..100 {
-            let payer = self.first + self.dice.below(u64::from(self.setting.nodes)) as u32;
+            let payer = self.first + self.rng.below(u64::from(self.setting.nodes)) as u32;
             let payee = self.random_neighbour(payer).filter(|_| !self.cheats.contains(&payer));
             let Some(payee) = payee else { continue };
             self.world.request_payment(payee, payer, AMOUNT_MINOR);

@@ -3,9 +3,9 @@
 //! PRNG stream, which scenarios without them never advance.
 
 use super::event::Event;
-use super::random::Prng;
 use super::world::{Phase, World};
 use hundi_journal::input::Input;
+use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -75,16 +75,16 @@ pub(super) enum Connectivity {
 
 impl Ways {
     /// Picks random usage patterns for `nodes` phones. A third of the runs have none.
-    pub(super) fn random(dice: &mut Prng, nodes: u32) -> Self {
-        let plain = dice.percent(33);
+    pub(super) fn random(rng: &mut SeededRng, nodes: u32) -> Self {
+        let plain = rng.percent(33);
         let most = u64::from(nodes / 4);
         let mut some = |percent| {
-            let (drawn, count) = (dice.percent(percent), dice.between(2, most.max(2)) as u32);
+            let (drawn, count) = (rng.percent(percent), rng.between(2, most.max(2)) as u32);
             if drawn { count } else { 0 }
         };
         let (online, alone, away, small) = (some(60), some(30), some(40), some(30));
-        let away_days = dice.pick(&[1, 3, 6, 20]).unwrap_or(1);
-        let steady_percent = dice.pick(&[0, 0, 30, 100]).unwrap_or(0);
+        let away_days = rng.pick(&[1, 3, 6, 20]).unwrap_or(1);
+        let steady_percent = rng.pick(&[0, 0, 30, 100]).unwrap_or(0);
         if plain || nodes > 100 {
             return Self::default();
         }

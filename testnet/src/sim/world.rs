@@ -10,7 +10,6 @@ use super::event::Event;
 use super::identity::Identity;
 use super::people::PendingCommand;
 use super::radio::RadioState;
-use super::random::Prng;
 use super::recorder::Recorder;
 use super::replay::ReplayMode;
 use super::report::Counters;
@@ -23,6 +22,7 @@ use super::{Invariant, Violation};
 use hundi_engine::{Event as EngineEvent, Input};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::record::network::Network;
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The current phase of a run.
@@ -91,13 +91,13 @@ pub(super) struct World {
     pub(super) nodes: Vec<Node>,
     pub(super) hosts: Vec<BankHost>,
     pub(super) radio: RadioState,
-    pub(super) people_rng: Prng,
-    pub(super) ways_rng: Prng,
+    pub(super) people_rng: SeededRng,
+    pub(super) ways_rng: SeededRng,
     /// Total idle time skipped, which does not count towards the scenario's duration.
     pub(super) slept_ms: u64,
-    pub(super) disk_rngs: Vec<Prng>,
-    pub(super) fault_rngs: BTreeMap<u8, Prng>,
-    pub(super) adversary_rngs: BTreeMap<u32, Prng>,
+    pub(super) disk_rngs: Vec<SeededRng>,
+    pub(super) fault_rngs: BTreeMap<u8, SeededRng>,
+    pub(super) adversary_rngs: BTreeMap<u32, SeededRng>,
     pub(super) truth: GroundTruth,
     pub(super) coverage: Coverage,
     pub(super) counters: Counters,
@@ -216,11 +216,11 @@ impl World {
     fn sync_later(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let life = device.life;
-        let dice = &mut self.disk_rngs[node as usize];
+        let rng = &mut self.disk_rngs[node as usize];
         let wait_ms = match device.disk.health {
-            super::disk::Health::Slow => dice.between(1_000, 8_000),
-            _ if dice.percent(5) => dice.between(20, 400),
-            _ => dice.between(1, 8),
+            super::disk::Health::Slow => rng.between(1_000, 8_000),
+            _ if rng.percent(5) => rng.between(20, 400),
+            _ => rng.between(1, 8),
         };
         self.schedule.after(wait_ms, Event::Synced { node, life });
     }
@@ -296,9 +296,9 @@ impl World {
             );
         }
         self.counters.crashes += 1;
-        let dice = &mut self.disk_rngs[node as usize];
+        let rng = &mut self.disk_rngs[node as usize];
         let at = &mut self.nodes[node as usize];
-        let kept = dice.below(at.device.disk.unsynced() as u64 + 1) as usize;
+        let kept = rng.below(at.device.disk.unsynced() as u64 + 1) as usize;
         self.record_device_crash(node, kept);
         let at = &mut self.nodes[node as usize];
         at.device.crash(kept);

@@ -5,12 +5,11 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::{Change, Key, Replica, Shelf};
 use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
+use hundi_seeded::SeededRng;
 use hundi_testnet::bench::difference::{Mix, Pair, Placement};
 use hundi_testnet::bench::world::{Shape, World};
 use hundi_transports::frame::{self, Decoder};
 use hundi_transports::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 use std::collections::{BTreeMap, VecDeque};
 
 #[derive(Clone)]
@@ -173,7 +172,7 @@ fn run(nodes: [Node; 2], piece: usize, window: usize, message_bytes_max: usize) 
 /// node lacks.
 fn nodes(authors: usize) -> ([Node; 2], [usize; 2]) {
     let world = World::new(3, 1_000, Shape { enrolled: true, entries: 2 }).unwrap();
-    let mut rng = ChaCha8Rng::seed_from_u64(3);
+    let mut rng = SeededRng::new(3);
     let mut pair = Pair::new(&world);
     let difference = pair.differ(Mix::Mixed, Placement::Scattered, authors, &mut rng).unwrap();
     let mut base = Node::new(world.signer.network());

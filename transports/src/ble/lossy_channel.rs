@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hundi_seeded::SeededRng;
+
 /// Loss, duplication and delay parameters of the simulated channel.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct FaultProfile {
@@ -18,7 +20,7 @@ pub(super) struct FaultProfile {
 /// A simulated radio channel that holds the fragments in flight between two ends.
 #[derive(Debug)]
 pub(super) struct LossyChannel {
-    rng_state: u64,
+    rng: SeededRng,
     faults: FaultProfile,
     /// Time until which each direction is busy.
     busy_ms: [u64; 2],
@@ -36,7 +38,7 @@ pub(super) struct LossyChannel {
 impl LossyChannel {
     pub(super) fn new(seed: u64, faults: FaultProfile) -> Self {
         LossyChannel {
-            rng_state: seed,
+            rng: SeededRng::split_mix(seed),
             faults,
             busy_ms: [0; 2],
             in_flight: BTreeMap::new(),
@@ -64,30 +66,22 @@ impl LossyChannel {
         self.overtakings
     }
 
-    fn below(&mut self, bound: u64) -> u64 {
-        self.rng_state = self.rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.rng_state;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % bound
-    }
-
     /// Sends a fragment from end `from` to the other end, applying the faults.
     pub(super) fn send(&mut self, now_ms: u64, from: usize, bytes: Vec<u8>) {
         self.offered += 1;
         if self.forced_losses.contains(&(self.offered - 1)) {
             return;
         }
-        let copies = 1 + u64::from(self.below(1_000) < self.faults.doubled_per_mille);
+        let copies = 1 + u64::from(self.rng.below(1_000) < self.faults.doubled_per_mille);
         for _ in 0..copies {
-            if self.below(1_000) < self.faults.lost_per_mille {
+            if self.rng.below(1_000) < self.faults.lost_per_mille {
                 continue;
             }
-            let late = self.below(self.faults.jitter_ms_max + 1);
+            let late = self.rng.below(self.faults.jitter_ms_max + 1);
             self.sent += 1;
             let place = match self.reorder_distance_max {
                 u64::MAX => self.sent,
-                places => self.sent + self.below(places + 1),
+                places => self.sent + self.rng.below(places + 1),
             };
             let late = if self.reorder_distance_max == u64::MAX { late } else { 0 };
             let leaves_ms = self.busy_ms[from].max(now_ms) + self.faults.airtime_ms;

@@ -4,6 +4,7 @@
 //! deriving keys.
 
 /// A deterministic random number generator.
+// Not `hundi-seeded`: the memory network ships in the library, which must not depend on `testnet`.
 #[derive(Debug)]
 pub(super) struct SeededRng {
     reader: blake3::OutputReader,

@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use hundi_seeded::SeededRng;
 use hundi_transports::ble::advertisement;
 use hundi_transports::ble::contacts::Address;
 use hundi_transports::ble::info::{self, Info};
@@ -70,7 +71,8 @@ pub(crate) struct BleSimulator {
     pairs: BTreeMap<ConnectionId, Pair>,
     scheduled: BTreeMap<(u64, u64), ScheduledEvent>,
     scheduled_count: u64,
-    rng_state: u64,
+    seed: u64,
+    rng: SeededRng,
     made: u64,
 }
 
@@ -89,7 +91,8 @@ impl BleSimulator {
             pairs: BTreeMap::new(),
             scheduled: BTreeMap::new(),
             scheduled_count: 0,
-            rng_state: seed,
+            seed,
+            rng: SeededRng::split_mix(seed),
             made: 0,
         }
     }
@@ -97,7 +100,7 @@ impl BleSimulator {
     pub(crate) fn add(&mut self, config: Config) -> usize {
         let at = self.stations.len();
         let mut entropy = [0; 32];
-        entropy[..8].copy_from_slice(&self.rng_state.to_le_bytes());
+        entropy[..8].copy_from_slice(&self.seed.to_le_bytes());
         entropy[8..16].copy_from_slice(&(at as u64).to_le_bytes());
         self.stations.push(SimulatedDevice {
             radio: Radio::new(self.now_ms, config, entropy),
@@ -131,14 +134,6 @@ impl BleSimulator {
 
     pub(crate) fn connections(&self) -> usize {
         self.pairs.len()
-    }
-
-    fn below(&mut self, bound: u64) -> u64 {
-        self.rng_state = self.rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.rng_state;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % bound
     }
 
     fn schedule(&mut self, wait_ms: u64, event: ScheduledEvent) {
@@ -322,10 +317,10 @@ impl BleSimulator {
             1,
             ScheduledEvent::DeliverInput { to: from, input: Input::Sent { connection } },
         );
-        if self.below(1_000) < self.air.lost_per_mille {
+        if self.rng.below(1_000) < self.air.lost_per_mille {
             return;
         }
-        let wait_ms = self.air.latency_ms + self.below(self.air.jitter_ms + 1);
+        let wait_ms = self.air.latency_ms + self.rng.below(self.air.jitter_ms + 1);
         for (to, connection) in to {
             self.schedule(wait_ms, ScheduledEvent::Value { to, connection, bytes: bytes.clone() });
         }

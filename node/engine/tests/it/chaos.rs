@@ -10,19 +10,8 @@ use hundi_engine::{Answer, Command, LinkId};
 use hundi_ledger::id::Hash;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_seeded::SeededRng;
 use std::collections::BTreeMap;
-
-struct SeededRng(u64);
-
-impl SeededRng {
-    fn below(&mut self, sides: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((z ^ (z >> 31)) % sides as u64) as usize
-    }
-}
 
 #[derive(Default, Debug)]
 struct Coverage {
@@ -37,7 +26,7 @@ struct Coverage {
 const DEVICES: usize = 5;
 
 fn run(seed: u64, reached: &mut Coverage) {
-    let mut rng = SeededRng(seed);
+    let mut rng = SeededRng::split_mix(seed);
     let mut world = World::new();
     for device in 0..DEVICES {
         world.add(device as u8 + 1, [20_000, 0][device % 2]);
@@ -45,19 +34,19 @@ fn run(seed: u64, reached: &mut Coverage) {
     let mut links: Vec<LinkId> = Vec::new();
     let mut told: BTreeMap<(usize, Hash), PaymentState> = BTreeMap::new();
     for _ in 0..200 {
-        let (a, b) = (rng.below(DEVICES), rng.below(DEVICES));
-        match rng.below(12) {
+        let (a, b) = (rng.index(DEVICES), rng.index(DEVICES));
+        match rng.index(12) {
             0 | 1 if a != b => {
-                let over = [Over::Link, Over::Gossip][rng.below(2)];
+                let over = [Over::Link, Over::Gossip][rng.index(2)];
                 links.push(world.connect(a, b, over));
             }
             2 if !links.is_empty() => {
-                let at = rng.below(links.len());
+                let at = rng.index(links.len());
                 world.cut(links.swap_remove(at));
                 reached.cuts += 1;
             }
             3 | 4 if a != b => {
-                let asked = 1 + rng.below(300) as u64;
+                let asked = 1 + rng.below(300);
                 // A request is shown only once it is durable, so acknowledge the payee's writes.
                 let acknowledges = std::mem::replace(&mut world.devices[b].acknowledges, true);
                 world.acknowledge(b);
@@ -71,8 +60,8 @@ fn run(seed: u64, reached: &mut Coverage) {
                 let history = world.history(a);
                 let paid = history.iter().filter(|view| !view.outgoing);
                 let paid: Vec<Hash> = paid.map(|view| view.id).collect();
-                if !paid.is_empty() && rng.below(3) == 0 {
-                    let payment = paid[rng.below(paid.len())];
+                if !paid.is_empty() && rng.index(3) == 0 {
+                    let payment = paid[rng.index(paid.len())];
                     // Refund only once: repeated partial refunds would exceed the unsettled entries
                     // that payees accept.
                     let returned = Amount::ZERO;
@@ -86,23 +75,23 @@ fn run(seed: u64, reached: &mut Coverage) {
                     world.begin(a, command);
                 }
             }
-            6 if rng.below(4) == 0 => {
+            6 if rng.index(4) == 0 => {
                 world.crash(a);
                 reached.crashes += 1;
             }
-            7 if rng.below(2) == 0 => world.devices[a].acknowledges = false,
+            7 if rng.index(2) == 0 => world.devices[a].acknowledges = false,
             8 => {
                 world.devices[a].acknowledges = true;
-                if rng.below(3) == 0 {
+                if rng.index(3) == 0 {
                     reached.lost_persists += world.devices[a].unacknowledged();
                     world.crash(a);
                 } else {
                     world.acknowledge(a);
                 }
             }
-            9 => world.pass(1 + rng.below(20) as u64),
+            9 => world.pass(1 + rng.below(20)),
             _ => {
-                for _ in 0..rng.below(40) {
+                for _ in 0..rng.index(40) {
                     world.deliver_one();
                 }
             }

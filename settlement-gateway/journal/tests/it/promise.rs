@@ -13,24 +13,8 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::PayeeVerdict::Accepted;
 use hundi_ledger::replica::{Change, Key, Replica, Shelf};
 use hundi_ledger::verdict::payee::{Case, Expected, Judgement, judge};
+use hundi_seeded::SeededRng;
 use std::collections::BTreeMap;
-
-/// A seeded random number generator (SplitMix64).
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % end
-    }
-
-    fn pick<T: Clone>(&mut self, all: &[T]) -> T {
-        all[usize::try_from(self.below(all.len() as u64)).unwrap()].clone()
-    }
-}
 
 #[derive(Default)]
 struct Stored(BTreeMap<Key, Vec<u8>>);
@@ -105,13 +89,13 @@ struct Reached {
 }
 
 /// The next header of a payer that does not keep to the rules.
-fn bend(log: &Log, dice: &mut Dice) -> Log {
+fn bend(log: &Log, rng: &mut SeededRng) -> Log {
     let mut bent = log.clone();
-    match dice.below(6) {
-        0 => bent.total += 1 + dice.below(9),
-        1 => bent.total = bent.total.saturating_sub(1 + dice.below(9)),
+    match rng.below(6) {
+        0 => bent.total += 1 + rng.below(9),
+        1 => bent.total = bent.total.saturating_sub(1 + rng.below(9)),
         2 => {
-            bent.sequence += 1 + u32::try_from(dice.below(3)).unwrap();
+            bent.sequence += 1 + u32::try_from(rng.below(3)).unwrap();
             bent.previous = Some(Hash([7; 32]));
         }
         3 => bent.serial = Serial(1),
@@ -122,66 +106,66 @@ fn bend(log: &Log, dice: &mut Dice) -> Log {
 }
 
 fn run(seed: u64, reached: &mut Reached) {
-    let mut dice = Dice(seed);
+    let mut rng = SeededRng::split_mix(seed);
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);
     world.fund(customer(1), 2_000);
-    let terms = |dice: &mut Dice| GrantTerms {
-        cap: amount(100 + dice.below(200)),
-        unsettled_max: u8::try_from(2 + dice.below(12)).unwrap(),
-        penalty_percent: u8::try_from(dice.below(20)).unwrap(),
+    let terms = |rng: &mut SeededRng| GrantTerms {
+        cap: amount(100 + rng.below(200)),
+        unsettled_max: u8::try_from(2 + rng.below(12)).unwrap(),
+        penalty_percent: u8::try_from(rng.below(20)).unwrap(),
         ..GrantTerms::prefunded(amount(300))
     };
-    let first = terms(&mut dice);
+    let first = terms(&mut rng);
     world.issue(&payer, first);
     let mut payees: Vec<Payee> = (2..5).map(|n| Payee::new(world.enrol(customer(n), n))).collect();
-    let bends = dice.below(3) == 0;
+    let bends = rng.below(3) == 0;
     let mut log = Log::new(1);
     let mut before: Option<Verified<SignedHeader>> = None;
     let mut promised: Vec<Promised> = Vec::new();
     let mut everything: Vec<Made> = Vec::new();
     for _ in 0..40 {
-        world.now += dice.below(1_800);
-        let at = usize::try_from(dice.below(3)).unwrap();
-        match dice.below(12) {
+        world.now += rng.below(1_800);
+        let at = rng.index(3);
+        match rng.below(12) {
             // The payee receives some of the bank's records.
             0..=2 => {
-                let share = 1 + dice.below(3);
+                let share = 1 + rng.below(3);
                 for item in &world.records {
-                    if dice.below(share) == 0 {
+                    if rng.below(share) == 0 {
                         payees[at].take(item);
                     }
                 }
             }
             3 => drop(world.handle(Input::Bulletin).unwrap()),
             4 if !everything.is_empty() => {
-                let made = dice.pick(&everything);
+                let made = rng.one_of(&everything);
                 world.submit_one(&made.item);
             }
             5 if log.serial.0 == 1 && log.sequence > 2 => {
-                let second = terms(&mut dice);
+                let second = terms(&mut rng);
                 let author = payer.key();
                 if world.handle(Input::IssueGrant { author, terms: second }).is_ok() {
                     (log.serial, log.total) = (Serial(2), 0);
                     reached.second_grants += 1;
                 }
             }
-            6 if dice.below(20) == 0 => {
+            6 if rng.below(20) == 0 => {
                 let author = payer.key();
                 world.handle(Input::Freeze { author, reason: FreezeReason::Lost }).unwrap();
                 world.handle(Input::Bulletin).unwrap();
             }
             _ => {
                 let mut writing =
-                    if bends && dice.below(4) == 0 { bend(&log, &mut dice) } else { log.clone() };
-                let most = if dice.below(4) == 0 { 300 } else { 30 };
-                let spend = 1 + dice.below(most);
+                    if bends && rng.below(4) == 0 { bend(&log, &mut rng) } else { log.clone() };
+                let most = if rng.below(4) == 0 { 300 } else { 30 };
+                let spend = 1 + rng.below(most);
                 // A first entry cannot encode a starting total above 0.
                 if writing.sequence == 0 && writing.total > 0 {
                     continue;
                 }
                 let payee = &mut payees[at];
-                let made = if dice.below(6) == 0 {
+                let made = if rng.below(6) == 0 {
                     writing.pay_unopenable(&payer, &payee.wallet, spend)
                 } else {
                     writing.pay(&payer, &payee.wallet, spend)
@@ -204,7 +188,7 @@ fn run(seed: u64, reached: &mut Reached) {
                     // After a refusal, the payer either continues its log or rolls it back.
                     _ => {
                         reached.not_accepted += 1;
-                        if !bends || dice.below(2) == 0 {
+                        if !bends || rng.below(2) == 0 {
                             before = made.entry.signed_header().verify(&network().id()).ok();
                             log = writing;
                         }
@@ -220,9 +204,9 @@ fn run(seed: u64, reached: &mut Reached) {
         items.push(one.made.item.clone());
         items.push(receipt(&payees[one.payee].wallet, &one.made, Accepted, one.freezes_epoch));
     }
-    items.extend(everything.iter().filter(|_| dice.below(2) == 0).map(|it| it.item.clone()));
+    items.extend(everything.iter().filter(|_| rng.below(2) == 0).map(|it| it.item.clone()));
     for at in (1..items.len()).rev() {
-        items.swap(at, usize::try_from(dice.below(at as u64 + 1)).unwrap());
+        items.swap(at, rng.index(at + 1));
     }
     for part in items.chunks(3) {
         let part: Vec<&[u8]> = part.iter().map(Vec::as_slice).collect();

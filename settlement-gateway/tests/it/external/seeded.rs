@@ -15,7 +15,7 @@ pub mod site;
 use crate::events::text;
 use crate::gateway::advance;
 use customer::{Client, Outcome, Run};
-use faults::{BEHAVIOURS, Dice, Faults, KINDS, Kill, ROUNDS, RUNS_PER_BATCH, WEBHOOK_FAULTS};
+use faults::{BEHAVIOURS, Faults, KINDS, Kill, ROUNDS, RUNS_PER_BATCH, WEBHOOK_FAULTS, derive_rng};
 use hundi_gateway::base::clock::Clock;
 use hundi_rails::Status;
 use hundi_transports::conformance::PATIENCE;
@@ -97,7 +97,7 @@ struct Batch {
 
 impl Batch {
     fn run(first_seed: u64, counts: &Counts) {
-        let (_replay, mut dice) = (Replay(first_seed), Dice::new(first_seed, "batch"));
+        let (_replay, mut rng) = (Replay(first_seed), derive_rng(first_seed, "batch"));
         let site = Site::new(Clock::movable(), "", true);
         site.provide_ringgit(LIQUIDITY);
         let seeds = first_seed..first_seed + RUNS_PER_BATCH;
@@ -106,17 +106,17 @@ impl Batch {
         let client = Client::new(&site, &faults, counts);
         let mut batch = Self { site, client, faults, counts: counts.clone() };
 
-        let (mut outcomes, first_loss) = (Vec::new(), dice.below(Loss::ALL.len()));
+        let (mut outcomes, first_loss) = (Vec::new(), rng.index(Loss::ALL.len()));
         for round in 0..ROUNDS {
             let loss = (round > 0).then(|| Loss::ALL[(first_loss + round) % Loss::ALL.len()]);
-            let kill = Kill { countdown: dice.below(12), is_after: (first_loss + round) % 2 == 0 };
+            let kill = Kill { countdown: rng.index(12), is_after: (first_loss + round) % 2 == 0 };
             let late = outcomes.len();
             outcomes.extend(batch.play_round(&runs, round, loss.map(|it| (kill, it))));
             outcomes[..late].iter_mut().for_each(|it| it.send_late_webhook(&batch.client));
-            if dice.below(3) == 0 {
+            if rng.index(3) == 0 {
                 batch.release_delayed();
             }
-            batch.pass_time(dice.one_of(&[COOL_DOWN_SECONDS, COOL_DOWN_SECONDS, REVIEW_SECONDS]));
+            batch.pass_time(rng.one_of(&[COOL_DOWN_SECONDS, COOL_DOWN_SECONDS, REVIEW_SECONDS]));
             batch.refresh_open();
         }
 

@@ -10,6 +10,7 @@ use crate::client::Api;
 use crate::events::text;
 use crate::gateway::{advance, balance};
 use crate::payapp::App;
+use hundi_seeded::SeededRng;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -60,19 +61,9 @@ const ROUTES: [Route; 19] = {
     ]
 };
 
-struct Random(blake3::OutputReader);
-
-impl Random {
-    fn below(&mut self, end: usize) -> usize {
-        let mut bytes = [0; 2];
-        self.0.fill(&mut bytes);
-        usize::from(u16::from_le_bytes(bytes)) % end
-    }
-
-    /// Returns a number below `end`, one time in four.
-    fn rarely(&mut self, end: usize) -> Option<usize> {
-        Some(self.below(4 * end)).filter(|it| *it < end)
-    }
+/// Returns a number below `end`, one time in four.
+fn rarely(rng: &mut SeededRng, end: usize) -> Option<usize> {
+    Some(rng.index(4 * end)).filter(|it| *it < end)
 }
 
 /// The oracle's model of a policy. Payees and categories are indexes of [`PAYEES`].
@@ -93,19 +84,19 @@ struct Model {
 }
 
 impl Model {
-    fn random(random: &mut Random) -> Self {
+    fn random(rng: &mut SeededRng) -> Self {
         Self {
-            is_suspended: random.below(10) == 0,
-            payment_max: [700, 800, 900][random.below(3)],
-            day_max: [3_000, 8_000, 50_000][random.below(3)],
-            allow_payee: random.rarely(4),
-            deny_payee: random.rarely(4),
-            allow_category: random.rarely(2),
-            deny_category: random.rarely(2),
-            has_area: random.rarely(1).is_some(),
-            start: random.below(24),
-            length: 18 + random.below(7),
-            day_off: random.below(14),
+            is_suspended: rng.index(10) == 0,
+            payment_max: [700, 800, 900][rng.index(3)],
+            day_max: [3_000, 8_000, 50_000][rng.index(3)],
+            allow_payee: rarely(rng, 4),
+            deny_payee: rarely(rng, 4),
+            allow_category: rarely(rng, 2),
+            deny_category: rarely(rng, 2),
+            has_area: rarely(rng, 1).is_some(),
+            start: rng.index(24),
+            length: 18 + rng.index(7),
+            day_off: rng.index(14),
         }
     }
 
@@ -318,10 +309,10 @@ impl World {
 async fn no_route_bypasses_a_policy() {
     at_bank(|bank| {
         let seed = std::env::var("HUNDI_SEED").ok();
-        let mut random = Random(blake3::Hasher::new().update(seed.as_deref().unwrap_or("1").as_bytes()).finalize_xof());
+        let mut rng = SeededRng::from_key(*blake3::hash(seed.as_deref().unwrap_or("1").as_bytes()).as_bytes());
         let (mut world, mut hour, mut spent, mut seen) = (World::new(bank), 0, [0; 2], BTreeSet::new());
         for _ in 0..ROUNDS {
-            let step = 1 + random.below(7);
+            let step = 1 + rng.index(7);
             advance(&bank.staff, step as u64 * HOUR);
             hour += step;
             if hour % 24 < step {
@@ -331,13 +322,13 @@ async fn no_route_bypasses_a_policy() {
                 }
             }
             let models = [("minors", &world.guardianship), ("delegations", &world.delegation)].map(|(kind, id)| {
-                let (model, parent) = (Model::random(&mut random), &world.parent.api);
+                let (model, parent) = (Model::random(&mut rng), &world.parent.api);
                 parent.ok(&format!("/v1/{kind}/{id}/policy"), &json!({ "policy": model.to_json(&world.payees) }));
                 act(parent, &format!("/v1/{kind}/{id}/{}", if model.is_suspended { "suspend" } else { "resume" }));
                 model
             });
-            for route in ROUTES.into_iter().cycle().skip(random.below(ROUTES.len())).take(ROUTES.len()) {
-                let (payee, amount) = (random.below(4), [500, 600, 700, 701, 800][random.below(5)]);
+            for route in ROUTES.into_iter().cycle().skip(rng.index(ROUTES.len())).take(ROUTES.len()) {
+                let (payee, amount) = (rng.index(4), [500, 600, 700, 701, 800][rng.index(5)]);
                 let side = usize::from(matches!(route, Route::Delegated | Route::DelegatedApiKey | Route::DelegatedOrder));
                 // Until a route has succeeded once, prefer a payee that the policy allows.
                 let allowed = (0..BAR).find(|it| models[side].allows(*it, amount, spent[side], hour));

@@ -12,8 +12,7 @@ use hundi_journal::output::{Outputs, Verdict};
 use hundi_journal::prepare::Submission;
 use hundi_ledger::id::NetworkId;
 use hundi_ledger::record::checkpoint::Outcome;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -257,7 +256,7 @@ pub(super) fn open_loop(
 ) -> Result<Offered> {
     let per_s = most_per_s / 2;
     let mean_ns = batch as u64 * 1_000_000_000 / per_s.max(1);
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let mut rng = SeededRng::new(seed);
     let meter = Meter::start(engine);
     let (mut due, mut kept_up) = (Duration::ZERO, true);
     let answers = engine.runtime.block_on(async {
@@ -347,7 +346,7 @@ mod tests {
 
     #[test]
     fn arrival_gaps_average_requested_mean() {
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let mut rng = SeededRng::new(1);
         let sum: u64 = (0..100_000).map(|_| gap_ns(1_000_000, rng.next_u64())).sum();
         assert!((990_000..1_010_000).contains(&(sum / 100_000)), "{sum}");
         assert_eq!(gap_ns(1_000, u64::MAX), 0);

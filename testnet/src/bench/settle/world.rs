@@ -22,8 +22,7 @@ use hundi_ledger::record::network::Network;
 use hundi_ledger::seal::shared::SharedSecrets;
 use hundi_ledger::sign::Verifier;
 use hundi_people::{BANK, Payee, Person, amount, rupees};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -166,11 +165,7 @@ pub(super) fn secrets() -> hundi_people::Bank {
 
 /// Derives 32 pseudorandom bytes from a seed and a stream number.
 fn random_bytes(seed: u64, number: u64) -> [u8; 32] {
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    rng.set_stream(number + 1);
-    let mut bytes = [0; 32];
-    rng.fill_bytes(&mut bytes);
-    bytes
+    SeededRng::with_stream(seed, number + 1).bytes()
 }
 
 /// Creates a bank in which every phone has a funded account and a spending grant for its whole
@@ -225,16 +220,15 @@ pub(super) fn now() -> u64 {
 
 /// Plans one payment by each payer, followed by `payments` payments by random payers.
 fn plan(seed: u64, authors: usize, payments: usize) -> Vec<PlannedPayment> {
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let mut rng = SeededRng::new(seed);
     let payees = Zipf::new(authors);
-    let mut draw = |below: u64| rng.next_u64() % below.max(1);
     let planned = |at| {
-        let drawn = usize::try_from(draw(authors as u64)).unwrap_or(0);
+        let drawn = rng.index(authors);
         let payer = if at < authors { at } else { drawn };
-        let payee = payees.at(draw(payees.total()));
+        let payee = payees.at(rng.below(payees.total()));
         // Avoid self-payments by paying the next customer instead.
         let payee = if payee == payer { (payee + 1) % authors } else { payee };
-        PlannedPayment { payer, payee, minor: 1 + draw(PAYMENT_MINOR_MAX) }
+        PlannedPayment { payer, payee, minor: 1 + rng.below(PAYMENT_MINOR_MAX) }
     };
     (0..authors + payments).map(planned).collect()
 }

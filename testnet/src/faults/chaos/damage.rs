@@ -11,8 +11,7 @@ use crate::town::world::{copy_dir, run_args};
 use anyhow::{Context, Result, ensure};
 use hundi_node::store::{Store, StoreOptions};
 use hundi_people::Made;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::Rng;
+use hundi_seeded::SeededRng;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -118,15 +117,14 @@ impl DataDirectories {
         &self,
         count: u64,
         dir: &Path,
-        rng: &mut ChaCha8Rng,
+        rng: &mut SeededRng,
         facts: &mut Results,
         progress: &Progress,
     ) -> Result<()> {
         for number in 0..count {
             check_interrupted()?;
             // Choose the gateway every other time, because it has two stores.
-            let at =
-                if number % 2 == 0 { DEVICES } else { random_below(rng, DEVICES as u64) as usize };
+            let at = if number % 2 == 0 { DEVICES } else { rng.index(DEVICES) };
             let copy = dir.join(format!("damaged-{number}"));
             copy_dir(&self.homes[at].0, &copy)?;
             let (store, what) = damage_one(&copy, rng)?;
@@ -212,19 +210,19 @@ fn is_salvaged(store: &Path) -> bool {
 
 /// Corrupts one random file in one of the stores under `home`. Returns the store's path and a
 /// description of the damage.
-fn damage_one(home: &Path, rng: &mut ChaCha8Rng) -> Result<(PathBuf, String)> {
+fn damage_one(home: &Path, rng: &mut SeededRng) -> Result<(PathBuf, String)> {
     let stores: Vec<PathBuf> = ["store", "journal"]
         .map(|name| home.join(name))
         .into_iter()
         .filter(|it| it.is_dir())
         .collect();
-    let store = &stores[random_below(rng, stores.len() as u64) as usize];
-    let part = if random_below(rng, 2) == 0 { "segments" } else { "index" };
+    let store = &stores[rng.index(stores.len())];
+    let part = if rng.below(2) == 0 { "segments" } else { "index" };
     let files = files(&store.join(part))?;
-    let file = &files[random_below(rng, files.len() as u64) as usize];
-    let damage = DAMAGES[random_below(rng, DAMAGES.len() as u64) as usize];
+    let file = &files[rng.index(files.len())];
+    let damage = DAMAGES[rng.index(DAMAGES.len())];
     let bytes = file.metadata().with_context(|| format!("{}", file.display()))?.len();
-    let at = random_below(rng, bytes.max(1));
+    let at = rng.below(bytes.max(1));
     apply(damage, file, at, bytes).with_context(|| format!("cannot damage {}", file.display()))?;
     let name = file.strip_prefix(home).unwrap_or(file).display();
     Ok((store.clone(), format!("{damage:?} of {name} at {at} of {bytes}")))
@@ -265,8 +263,4 @@ fn files(dir: &Path) -> Result<Vec<PathBuf>> {
         }
     }
     Ok(found.into_keys().collect())
-}
-
-fn random_below(rng: &mut ChaCha8Rng, bound: u64) -> u64 {
-    rng.next_u64() % bound
 }

@@ -9,9 +9,8 @@ use super::report::Results;
 use crate::town::process::{LOOK_EVERY, check_interrupted, tail};
 use crate::town::world::World;
 use anyhow::{Context, Result, bail, ensure};
+use hundi_seeded::SeededRng;
 use hundi_transports::conformance::PATIENCE;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::Rng;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant as Clock};
@@ -38,17 +37,13 @@ pub(super) struct Chaos {
     pub(super) town: Cluster,
     pub(super) memory: AcknowledgementLog,
     pub(super) facts: Results,
-    pub(super) rng: ChaCha8Rng,
+    pub(super) rng: SeededRng,
 }
 
 impl Chaos {
-    fn random_below(&mut self, bound: u64) -> u64 {
-        self.rng.next_u64() % bound
-    }
-
     /// Picks a random process. The gateway is twice as likely as each device.
     fn draw_victim(&mut self) -> Victim {
-        let drawn = self.random_below(DEVICES as u64 + 2);
+        let drawn = self.rng.below(DEVICES as u64 + 2);
         usize::try_from(drawn)
             .ok()
             .filter(|it| *it < DEVICES)
@@ -59,8 +54,8 @@ impl Chaos {
     /// and checks it, and records the kill's timing.
     pub(super) fn kill(&mut self) -> Result<()> {
         let victim = self.draw_victim();
-        let aimed = self.random_below(10) < AIMED_OF_TEN;
-        let wait = Duration::from_micros(self.random_below(if aimed {
+        let aimed = self.rng.below(10) < AIMED_OF_TEN;
+        let wait = Duration::from_micros(self.rng.below(if aimed {
             AIMED_DELAY_US_MAX
         } else {
             KILL_DELAY_US_MAX
@@ -104,7 +99,7 @@ impl Chaos {
     /// lost and that pending requests complete.
     pub(super) fn pause(&mut self) -> Result<()> {
         let victim = self.draw_victim();
-        let stopped = Duration::from_millis(1 + self.random_below(PAUSE_MS_MAX));
+        let stopped = Duration::from_millis(1 + self.rng.below(PAUSE_MS_MAX));
         let (_, paid, handed_in) = self.town.under_load(Some(victim), |world, _, signals| {
             wait_for_request(signals)?;
             let process = match victim {
@@ -133,7 +128,7 @@ impl Chaos {
     pub(super) fn power_cut(&mut self) -> Result<()> {
         let Some(disk) = &self.town.disk else { return Ok(()) };
         let cutter = disk.cutter()?;
-        let wait = Duration::from_micros(self.random_below(KILL_DELAY_US_MAX));
+        let wait = Duration::from_micros(self.rng.below(KILL_DELAY_US_MAX));
         let (_, paid, handed_in) = self.town.under_load(None, |world, _, signals| {
             wait_for_request(signals)?;
             std::thread::sleep(wait);

@@ -5,8 +5,7 @@ use super::workload::{Failure, Model, VerifiedStore, Workload};
 use super::writer::WriterProgress;
 use anyhow::Result;
 use hundi_node::store::{Store, StoreOptions, Write};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -21,16 +20,15 @@ type Contents = BTreeMap<(Vec<u8>, Vec<u8>), Vec<u8>>;
 
 /// Generates batch `n` deterministically.
 fn batch(n: u64) -> Vec<Write> {
-    let mut rng = ChaCha8Rng::seed_from_u64(n);
-    let mut below = |bound: u64| rng.next_u64() % bound;
+    let mut rng = SeededRng::new(n);
     let mut batch = Vec::new();
-    for _ in 0..1 + below(12) {
-        let subject = vec![below(12) as u8; 33];
-        let key = below(30).to_le_bytes().to_vec();
-        if below(4) == 0 {
+    for _ in 0..1 + rng.below(12) {
+        let subject = vec![rng.below(12) as u8; 33];
+        let key = rng.below(30).to_le_bytes().to_vec();
+        if rng.below(4) == 0 {
             batch.push(Write::Delete { subject, key });
         } else {
-            let value = vec![n as u8; below(900) as usize];
+            let value = vec![n as u8; rng.below(900) as usize];
             batch.push(Write::Put { subject, key, value });
         }
     }

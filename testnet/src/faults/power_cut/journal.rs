@@ -17,8 +17,7 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
 use hundi_node::store::{Store, StoreOptions};
 use hundi_people::{BANK, Person, network, rupees};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -131,9 +130,7 @@ impl Scenario {
 
 /// Derives 32 pseudorandom bytes from a number.
 fn random_bytes(number: u64) -> [u8; 32] {
-    let mut bytes = [0; 32];
-    ChaCha8Rng::seed_from_u64(number).fill_bytes(&mut bytes);
-    bytes
+    SeededRng::new(number).bytes()
 }
 
 /// Returns the test bank's signing and decryption keys.

@@ -91,8 +91,8 @@ impl Colluder {
                 let back = forge::refund(world, mule, 0, Hash([0; 32]), &entry, &payer);
                 self.waiting.extend(back);
             }
-            let Some(dice) = world.adversary_rngs.get_mut(&me) else { return };
-            if count > 0 && dice.percent(50) {
+            let Some(rng) = world.adversary_rngs.get_mut(&me) else { return };
+            if count > 0 && rng.percent(50) {
                 self.kept.push(Item::Entry(entry).encode());
             } else {
                 self.waiting.push(entry);

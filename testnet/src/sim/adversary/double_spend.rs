@@ -39,8 +39,8 @@ impl DoubleSpender {
         request: &PaymentRequest,
     ) -> bool {
         self.requests.push((payee, request.clone()));
-        let Some(dice) = world.adversary_rngs.get_mut(&me) else { return true };
-        if self.requests.len() as u64 > dice.below(4) {
+        let Some(rng) = world.adversary_rngs.get_mut(&me) else { return true };
+        if self.requests.len() as u64 > rng.below(4) {
             self.sign(world, me);
         }
         true
@@ -66,8 +66,8 @@ impl DoubleSpender {
             let Some(entry) = forge::payment(world, identity, &place, minor, &request) else {
                 continue;
             };
-            let Some(dice) = world.adversary_rngs.get_mut(&me) else { return };
-            let ways: &[Route] = match dice.below(3) {
+            let Some(rng) = world.adversary_rngs.get_mut(&me) else { return };
+            let ways: &[Route] = match rng.below(3) {
                 0 => &[Route::Offer],
                 1 => &[Route::Relayed],
                 _ => &[Route::Offer, Route::Relayed],

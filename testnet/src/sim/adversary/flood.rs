@@ -27,21 +27,21 @@ impl Flooder {
     pub(super) fn tick(&mut self, world: &mut World, me: u32) -> Option<u64> {
         for link in world.node(me).links.clone() {
             for _ in 0..FRAMES_PER_TICK {
-                let dice = world.adversary_rngs.get_mut(&me)?;
-                let frame = if dice.percent(50) {
-                    let mut frame = dice.bytes().to_vec();
+                let rng = world.adversary_rngs.get_mut(&me)?;
+                let frame = if rng.percent(50) {
+                    let mut frame = rng.bytes().to_vec();
                     frame[0] %= 20;
                     frame
                 } else {
-                    let number = UNKNOWN_KEYS + dice.below(1 << 16) as u32;
+                    let number = UNKNOWN_KEYS + rng.below(1 << 16) as u32;
                     let stranger = Identity::new(world.seed, number, BankNumber(1));
                     forge::item_frame(&junk_entry(world, me, stranger, 0)?)
                 };
                 world.transmit(me, link, frame);
             }
         }
-        let dice = world.adversary_rngs.get_mut(&me)?;
-        Some(dice.between(5_000, 60_000))
+        let rng = world.adversary_rngs.get_mut(&me)?;
+        Some(rng.between(5_000, 60_000))
     }
 }
 
@@ -57,21 +57,21 @@ impl CertifiedFlooder {
         for link in world.node(me).links.clone() {
             self.link_up(world, me, link);
         }
-        let dice = world.adversary_rngs.get_mut(&me)?;
-        Some(dice.between(10_000, 120_000))
+        let rng = world.adversary_rngs.get_mut(&me)?;
+        Some(rng.between(10_000, 120_000))
     }
 
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(identity) = world.node(me).device.identity else { return };
         for _ in 0..FRAMES_PER_TICK {
-            let Some(dice) = world.adversary_rngs.get_mut(&me) else { return };
+            let Some(rng) = world.adversary_rngs.get_mut(&me) else { return };
             // Half use increasing sequence numbers that outrun the relay window; the rest use
             // random low ones.
-            let sequence = if dice.percent(50) {
+            let sequence = if rng.percent(50) {
                 self.sequence += 1;
                 self.sequence
             } else {
-                dice.below(80) as u32
+                rng.below(80) as u32
             };
             let Some(entry) = junk_entry(world, me, identity, sequence) else { return };
             world.transmit(me, link, forge::item_frame(&entry));
@@ -117,8 +117,8 @@ fn junk_entry(
     sequence: u32,
 ) -> Option<hundi_ledger::record::entry::Entry> {
     let time = START + (world.now_ms() / 1000) as u32;
-    let dice = world.adversary_rngs.get_mut(&me)?;
-    let (previous, minor) = (Hash(dice.bytes()), dice.between(1, 30));
+    let rng = world.adversary_rngs.get_mut(&me)?;
+    let (previous, minor) = (Hash(rng.bytes()), rng.between(1, 30));
     let request = forge::request(world, identity, time)?;
     let start = 30 * u64::from(sequence.min(100));
     let (serial, wrong_key) = (Serial(1), false);

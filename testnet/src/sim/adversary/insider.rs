@@ -3,7 +3,7 @@
 //! of the mesh.
 
 use super::super::bank::BankHost;
-use super::super::random::{Prng, Purpose};
+use super::super::random::{Purpose, derive_rng};
 use super::super::world::World;
 use hundi_journal::input::Input;
 use hundi_ledger::replica::{Key, Shelf};
@@ -47,7 +47,7 @@ impl TwoFacedBank {
         if host.bank.is_none() {
             return;
         }
-        let entropy = Prng::new(world.seed, Purpose::Entropy(TWIN_STREAMS + me));
+        let entropy = derive_rng(world.seed, Purpose::Entropy(TWIN_STREAMS + me));
         self.twin = host.twin(world.seed, entropy);
         let number = host.number;
         world.truth.contradicting.insert(number);

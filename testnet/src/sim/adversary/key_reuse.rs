@@ -18,11 +18,11 @@ impl ClonedPhone {
         let honest = (0..).zip(&world.nodes);
         let phones = honest.filter(|(_, at)| at.is_honest() && at.device.identity.is_some());
         let phones: Vec<u32> = phones.map(|(node, _)| node).collect();
-        let dice = world.adversary_rngs.get_mut(&me)?;
-        if dice.percent(70) {
-            return Some(dice.between(60_000, 900_000)); // Wait, so that the victim has some history.
+        let rng = world.adversary_rngs.get_mut(&me)?;
+        if rng.percent(70) {
+            return Some(rng.between(60_000, 900_000)); // Wait, so that the victim has some history.
         }
-        let victim = dice.pick(&phones)?;
+        let victim = rng.pick(&phones)?;
         let victim = &world.nodes[victim as usize].device;
         let (identity, image) = (victim.identity?, victim.disk.image());
         world.truth.unsafe_keys.insert(identity.author());
@@ -50,7 +50,7 @@ impl RestoredBackup {
                 world.node(me).device.replace_disk(backup);
             }
         }
-        let dice = world.adversary_rngs.get_mut(&me)?;
-        Some(dice.between(5 * 60_000, 30 * 60_000))
+        let rng = world.adversary_rngs.get_mut(&me)?;
+        Some(rng.between(5 * 60_000, 30 * 60_000))
     }
 }

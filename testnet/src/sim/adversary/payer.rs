@@ -136,7 +136,7 @@ impl FaultyPayer {
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(peer) = world.peer(me, link) else { return };
         for (payee, entry) in std::mem::take(&mut self.waiting) {
-            let stranger = world.adversary_rngs.get_mut(&me).is_some_and(|dice| dice.percent(30));
+            let stranger = world.adversary_rngs.get_mut(&me).is_some_and(|rng| rng.percent(30));
             if payee == peer {
                 if let Some(frame) = forge::offer_frame(world, me, &entry, None) {
                     world.transmit(me, link, frame);

@@ -85,12 +85,12 @@ impl Replayer {
                 world.transmit(me, link, frame);
             }
         }
-        let dice = world.adversary_rngs.get_mut(&me)?;
+        let rng = world.adversary_rngs.get_mut(&me)?;
         // Occasionally clear the recording to make room for newer frames.
-        if dice.percent(10) {
+        if rng.percent(10) {
             self.recorded.clear();
         }
-        Some(dice.between(2_000, 30_000))
+        Some(rng.between(2_000, 30_000))
     }
 }
 
@@ -142,19 +142,19 @@ impl LiarInSync {
         me: u32,
         bytes: Vec<u8>,
     ) -> Vec<Vec<u8>> {
-        let Some(dice) = world.adversary_rngs.get_mut(&me) else { return vec![bytes] };
+        let Some(rng) = world.adversary_rngs.get_mut(&me) else { return vec![bytes] };
         let sync = bytes.first().is_some_and(|tag| *tag <= TAG_SYNC_LAST && *tag != TAG_ITEM);
         if !sync {
             return vec![bytes];
         }
-        match dice.below(10) {
+        match rng.below(10) {
             0 => Vec::new(),
             1 => vec![bytes.clone(), bytes],
             2..=5 => {
                 let mut twisted = bytes;
-                let at = 1 + dice.below((twisted.len() as u64).saturating_sub(1)) as usize;
+                let at = 1 + rng.below((twisted.len() as u64).saturating_sub(1)) as usize;
                 if let Some(byte) = twisted.get_mut(at) {
-                    *byte ^= 1 << dice.below(8);
+                    *byte ^= 1 << rng.below(8);
                 }
                 vec![twisted]
             }

@@ -89,13 +89,13 @@ impl World {
         let customers = self.phones().filter(|node| node % banks == bank);
         let customers: Vec<_> =
             customers.filter_map(|node| self.nodes[node as usize].customer).collect();
-        let dice = &mut self.hosts[bank as usize].cash_rng;
+        let rng = &mut self.hosts[bank as usize].cash_rng;
         let pause_ms = 3_600_000 / u64::from(self.scenario.ways.cash.max(1));
-        let wait_ms = dice.between(pause_ms / 4, pause_ms * 7 / 4);
+        let wait_ms = rng.between(pause_ms / 4, pause_ms * 7 / 4);
         self.schedule.after(wait_ms, Event::PaysIn { bank });
-        let (customer, amount) = (dice.pick(&customers), Amount::new(dice.between(1, LIMIT)));
+        let (customer, amount) = (rng.pick(&customers), Amount::new(rng.between(1, LIMIT)));
         let mut reference = [0; 16];
-        reference.copy_from_slice(&dice.bytes()[..16]);
+        reference.copy_from_slice(&rng.bytes()[..16]);
         if let (Some(customer), Ok(amount), Ok(currency)) = (customer, amount, Currency::new("INR"))
         {
             let kind = OperationKind::Fund(customer);

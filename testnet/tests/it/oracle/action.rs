@@ -5,8 +5,7 @@ use super::model::{CUSTOMERS, Customer, Model};
 use anyhow::Result;
 use hundi_ledger::id::NetworkId;
 use hundi_people::Person;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::Rng;
+use hundi_seeded::SeededRng;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
@@ -87,7 +86,7 @@ impl Action {
 
 /// Source of random test inputs: a seeded PRNG and the customers' identities.
 pub(super) struct Draw {
-    pub(super) random: ChaCha8Rng,
+    pub(super) random: SeededRng,
     /// Makes [`Draw::pick`] return the newest candidate, so that racing actions collide.
     pub(super) is_racing: bool,
     /// The gateways' wall-clock time, for signed device requests.
@@ -101,11 +100,11 @@ pub(super) struct Draw {
 
 impl Draw {
     pub(super) fn within(&mut self, range: RangeInclusive<u64>) -> u64 {
-        range.start() + self.random.next_u64() % (range.end() - range.start() + 1)
+        self.random.between(*range.start(), *range.end())
     }
 
     pub(super) fn index(&mut self, len: usize) -> usize {
-        self.random.next_u32() as usize % len
+        u32::from_le_bytes(self.random.array()) as usize % len
     }
 
     pub(super) fn one_in(&mut self, chances: usize) -> bool {

@@ -7,8 +7,7 @@ use super::model::{CUSTOMERS, DAY, Model};
 use super::{payments, tokens};
 use anyhow::Result;
 use hundi_people::Person;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
+use hundi_seeded::SeededRng;
 use serde_json::json;
 use std::sync::{Arc, Mutex};
 
@@ -20,7 +19,7 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
     let mut model = Model::default();
     model.now = cluster.time() / DAY * DAY;
     let mut draw = Draw {
-        random: ChaCha8Rng::seed_from_u64(seed),
+        random: SeededRng::new(seed),
         is_racing: false,
         time: cluster.time(),
         network: text(&status["network"]).parse()?,

@@ -1,8 +1,7 @@
 //! Demo script: payments, refunds and refusals generated from a seed. Expected results are computed
 //! from the script alone.
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use hundi_seeded::SeededRng;
 use std::collections::BTreeMap;
 
 /// Number of payments per villager. A spending grant allows ten unsettled entries, and one is kept
@@ -174,7 +173,7 @@ pub struct Script {
 impl Script {
     /// Generates a script from `seed`, with the villagers split evenly between the two villages.
     pub fn new(seed: u64, villagers: usize) -> Self {
-        let mut rng = ScriptRng(ChaCha8Rng::seed_from_u64(seed));
+        let mut rng = SeededRng::new(seed);
         let mut people: Vec<Person> = (0..=villagers)
             .map(|at| {
                 let limit_minor = rng.between(8, 16) * 100 * MAJOR;
@@ -189,11 +188,11 @@ impl Script {
         let first: Vec<usize> = (0..half).collect();
         let second: Vec<usize> = (half..villagers).collect();
         let morning = generate_actions(&mut rng, &people, &first, Some(villagers));
-        let below = rng.choose(&first);
-        let cheated = rng.choose(&first);
+        let below = rng.one_of(&first);
+        let cheated = rng.one_of(&first);
         let one = Village { name: "Anandpur", members: first, acts: morning, cheated };
         let acts = generate_actions(&mut rng, &people, &second, None);
-        let cheated = rng.choose(&second);
+        let cheated = rng.one_of(&second);
         let two = Village { name: "Bilaspur", members: second, acts, cheated };
         Self { people, villages: [one, two], below }
     }
@@ -254,7 +253,7 @@ fn name(at: usize) -> String {
 /// Generates a village's actions: shuffled payments, including requests that are paid twice, then
 /// refunds, and finally one attempt to overspend.
 fn generate_actions(
-    rng: &mut ScriptRng,
+    rng: &mut SeededRng,
     people: &[Person],
     members: &[usize],
     courier: Option<usize>,
@@ -268,17 +267,17 @@ fn generate_actions(
         let Some(first) = payers.pop() else { break };
         let Some(at) = payers.iter().rposition(|second| *second != first) else { break };
         let second = payers.remove(at);
-        let payee = rng.choose_except(members, &[first, second]);
-        acts.push(Act::PayTwice { first, second, payee, amount_minor: rng.price() });
+        let payee = choose_except(rng, members, &[first, second]);
+        acts.push(Act::PayTwice { first, second, payee, amount_minor: random_price(rng) });
     }
     for payer in payers {
-        let payee = rng.choose_except(members, &[payer]);
-        acts.push(Act::Pay { payer, payee, amount_minor: rng.price() });
+        let payee = choose_except(rng, members, &[payer]);
+        acts.push(Act::Pay { payer, payee, amount_minor: random_price(rng) });
     }
     rng.shuffle(&mut acts);
     add_refunds(rng, &mut acts);
-    let payer = rng.choose(members);
-    let payee = rng.choose_except(members, &[payer]);
+    let payer = rng.one_of(members);
+    let payee = choose_except(rng, members, &[payer]);
     // Exceeds the cap: once a payer has unsettled entries, payees accept at most 90% of its limit.
     let amount_minor = people[payer].limit_minor / 100 * 95;
     acts.push(Act::HoldBack { payer, payee, amount_minor });
@@ -286,7 +285,7 @@ fn generate_actions(
 }
 
 /// Appends refunds by randomly chosen payees, at most one each.
-fn add_refunds(rng: &mut ScriptRng, acts: &mut Vec<Act>) {
+fn add_refunds(rng: &mut SeededRng, acts: &mut Vec<Act>) {
     let mut paid: BTreeMap<usize, Vec<(usize, u64)>> = BTreeMap::new();
     for (at, act) in acts.iter().enumerate() {
         if let Act::Pay { payee, amount_minor, .. } = act {
@@ -304,39 +303,15 @@ fn add_refunds(rng: &mut ScriptRng, acts: &mut Vec<Act>) {
     }
 }
 
-/// Seeded PRNG for script generation.
-struct ScriptRng(ChaCha8Rng);
+/// Returns a random price in minor units, from 5.00 to 60.75 in steps of 0.25.
+fn random_price(rng: &mut SeededRng) -> u64 {
+    rng.between(5, 60) * MAJOR + rng.between(0, 3) * (MAJOR / 4)
+}
 
-impl ScriptRng {
-    /// Returns a random number in `low..=high`.
-    fn between(&mut self, low: u64, high: u64) -> u64 {
-        low + self.0.next_u64() % (high - low + 1)
-    }
-
-    /// Returns a random price in minor units, from 5.00 to 60.75 in steps of 0.25.
-    fn price(&mut self) -> u64 {
-        self.between(5, 60) * MAJOR + self.between(0, 3) * (MAJOR / 4)
-    }
-
-    fn index(&mut self, length: usize) -> usize {
-        let length = u64::try_from(length).unwrap_or(u64::MAX).max(1);
-        usize::try_from(self.0.next_u64() % length).unwrap_or(0)
-    }
-
-    fn choose(&mut self, from: &[usize]) -> usize {
-        from[self.index(from.len())]
-    }
-
-    fn choose_except(&mut self, from: &[usize], not: &[usize]) -> usize {
-        let left: Vec<usize> = from.iter().copied().filter(|one| !not.contains(one)).collect();
-        self.choose(&left)
-    }
-
-    fn shuffle<T>(&mut self, all: &mut [T]) {
-        for at in (1..all.len()).rev() {
-            all.swap(at, self.index(at + 1));
-        }
-    }
+/// Returns a random member who is not in `excluded`.
+fn choose_except(rng: &mut SeededRng, members: &[usize], excluded: &[usize]) -> usize {
+    let left: Vec<usize> = members.iter().copied().filter(|one| !excluded.contains(one)).collect();
+    rng.one_of(&left)
 }
 
 #[cfg(test)]

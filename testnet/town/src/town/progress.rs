@@ -19,7 +19,7 @@ impl Progress {
 
     /// Prints one progress line.
     pub fn say(&self, line: &str) {
-        let elapsed = self.0.elapsed();
-        eprintln!("[{:>3}.{} s] {line}", elapsed.as_secs(), elapsed.subsec_millis() / 100);
+        let seconds = hundi_decimal::format(self.elapsed_ms() / 100, 1);
+        eprintln!("[{seconds:>5} s] {line}");
     }
 }

@@ -6,6 +6,7 @@ use crate::command_line::Process;
 use crate::external::Providers;
 use hundi_rails::simulator::Behaviour::{self, *};
 use hundi_rails::simulator::{Call, CallKind, SimulatedPayment};
+use hundi_seeded::SeededRng;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
@@ -26,23 +27,9 @@ pub const WEBHOOK_FAULTS: [WebhookFault; 6] = {
     [Prompt, Lost, Late, Duplicate, Lying, Forged]
 };
 
-/// A stream of choices that depends only on its seed and purpose.
-pub struct Dice(blake3::OutputReader);
-
-impl Dice {
-    pub fn new(seed: u64, purpose: &str) -> Self {
-        Self(blake3::Hasher::new().update(format!("{seed} {purpose}").as_bytes()).finalize_xof())
-    }
-
-    pub fn below(&mut self, bound: usize) -> usize {
-        let mut bytes = [0; 2];
-        self.0.fill(&mut bytes);
-        usize::from(u16::from_le_bytes(bytes)) % bound
-    }
-
-    pub fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len())]
-    }
+/// Returns a random stream that depends only on the seed and purpose.
+pub fn derive_rng(seed: u64, purpose: &str) -> SeededRng {
+    SeededRng::from_key(*blake3::hash(format!("{seed} {purpose}").as_bytes()).as_bytes())
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,29 +85,29 @@ pub struct Plan {
 impl Plan {
     pub fn new(seed: u64, round: usize) -> Self {
         use Checkout::*;
-        let mut dice = Dice::new(seed, &format!("round {round}"));
+        let mut rng = derive_rng(seed, &format!("round {round}"));
         // Any 63 consecutive payments pair every kind with every first behaviour.
         let number = usize::try_from(seed % 63).unwrap() * ROUNDS + round;
         let kind = KINDS[number % KINDS.len()];
         let mut submits = vec![BEHAVIOURS[number % BEHAVIOURS.len()]];
-        submits.extend((0..dice.below(4)).map(|_| dice.one_of(&BEHAVIOURS)));
+        submits.extend((0..rng.index(4)).map(|_| rng.one_of(&BEHAVIOURS)));
         // Most behaviours leave a deposit without its checkout.
-        if kind == Kind::Deposit && dice.below(2) == 0 {
+        if kind == Kind::Deposit && rng.index(2) == 0 {
             submits.clear();
         }
-        let queries = (0..dice.below(4)).map(|_| dice.one_of(&BEHAVIOURS)).collect();
+        let queries = (0..rng.index(4)).map(|_| rng.one_of(&BEHAVIOURS)).collect();
         let slot = seed % RUNS_PER_BATCH * ROUNDS as u64 + round as u64;
         Self {
             seed,
             kind,
             minor: 500 * slot + if kind == Kind::Deposit { 100_000 } else { 10_000 },
-            allows_fallback: dice.below(3) > 0,
-            is_sent_twice: dice.below(4) == 0,
+            allows_fallback: rng.index(3) > 0,
+            is_sent_twice: rng.index(4) == 0,
             submits,
             queries,
-            webhook: dice.one_of(&WEBHOOK_FAULTS),
-            checkout: dice.one_of(&[Paid, Paid, PaidTwice, PaidAfterExpiry, Abandoned]),
-            settles_as_paid: dice.below(2) == 0,
+            webhook: rng.one_of(&WEBHOOK_FAULTS),
+            checkout: rng.one_of(&[Paid, Paid, PaidTwice, PaidAfterExpiry, Abandoned]),
+            settles_as_paid: rng.index(2) == 0,
         }
     }
 
