@@ -20,6 +20,7 @@ const RESERVED_MAX: u32 = 1 << 21;
 ///
 /// # Errors
 /// Returns an error if the writer fails or the length exceeds `u32::MAX`.
+#[doc(hidden)]
 pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
     map: &DeterministicMap<K, V>,
     writer: &mut W,
@@ -32,6 +33,7 @@ pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
 ///
 /// # Errors
 /// Returns an error if the input is malformed or contains a duplicate key.
+#[doc(hidden)]
 pub fn deserialize<K: BorshDeserialize + Hash + Eq, V: BorshDeserialize, R: Read>(
     reader: &mut R,
 ) -> IoResult<DeterministicMap<K, V>> {

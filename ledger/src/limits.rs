@@ -87,6 +87,7 @@ pub const CACHE_ENTRIES_PER_AUTHOR_MAX: usize = 16;
 /// Hard limit on one author's cached entries: [`CACHE_ENTRIES_PER_AUTHOR_MAX`], plus one for each
 /// sequence number before a proven double spend. The latter are at most [`CARRY_WINDOW`] in each of
 /// the author's two logs.
+#[doc(hidden)]
 pub const CACHED_ENTRIES_MAX: usize = CACHE_ENTRIES_PER_AUTHOR_MAX + 2 * CARRY_WINDOW as usize;
 
 /// Maximum number of out-of-scope authors whose records a partial replica caches in order to relay
@@ -95,6 +96,7 @@ pub const OUTSIDE_AUTHORS_MAX: usize = 256;
 
 /// Number of out-of-scope slots that always remain for authors in good standing. Frozen authors and
 /// proven double spenders are never evicted, and their number has no limit.
+#[doc(hidden)]
 pub const OUTSIDE_CARRIED_MIN: usize = 192;
 
 /// Maximum number of receipts cached per signer: a day at a busy stall, about 90 KB. Only the bank

@@ -18,6 +18,7 @@
 //! small in-memory slot per author, and loads authors on demand from a [`Shelf`] (`slot.rs`).
 //! Per-author summaries let a node restart without reading their items (`summary.rs`).
 
+#[doc(hidden)]
 pub mod accumulator;
 mod alerts;
 pub mod author;

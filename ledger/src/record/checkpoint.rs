@@ -129,6 +129,7 @@ pub fn tag(salt: &[u8; 16], hash: &Hash) -> [u8; 16] {
 
 /// Returns a function that computes [`tag()`] for many entries. It derives the hash context only
 /// once, which halves the work.
+#[doc(hidden)]
 pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
     let context = hash_derive_key_context("hundi v1 checkpoint name");
     move |hash| {

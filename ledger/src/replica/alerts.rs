@@ -44,6 +44,7 @@ impl Replica {
     }
 
     /// Returns a counter that increases whenever a live alert is added, changed or removed.
+    #[doc(hidden)]
     pub fn alerts_version(&self) -> u64 {
         self.alerts.version
     }

@@ -20,12 +20,14 @@ impl Author {
     ///
     /// Entries are ordered by that rank, then spending before non-spending, then by sequence
     /// number.
+    #[doc(hidden)]
     pub fn cached_by_use(&self) -> Vec<(usize, Claim)> {
         sort_by_priority(self.cached.values().map(|claim| (false, *claim)).collect())
     }
 
     /// Returns the id of the entry that caching `claim` would evict, or `None` if there is room.
     /// This is the id of `claim` itself if no cached entry has a lower priority.
+    #[doc(hidden)]
     pub fn displaced_by(&self, trust: &Trust, claim: &Claim) -> Option<Hash> {
         self.eviction_candidate(trust, Some(claim))
     }

@@ -23,6 +23,7 @@ impl Replica {
 
     /// Returns a digest of the village members, the banks' records and the live alerts. Unlike
     /// [`Replica::digest`], it is not collision resistant: use it only as a hint.
+    #[doc(hidden)]
     pub fn village_digest(&self) -> Hash {
         let (network, alerts) = (self.network(), self.alerts.sum.digest(&self.network()));
         hash_in("hundi v1 village digest", &network, &[&self.members.0, &alerts.0])
@@ -30,6 +31,7 @@ impl Replica {
 
     /// Returns an author's sort key for eviction from a full village replica, lowest first: guests,
     /// then authors without undecided entries, each by the expiry of its last spending grant.
+    #[doc(hidden)]
     pub fn eviction_rank(&self, author: &AuthorId, shelf: &dyn Shelf) -> (bool, Option<u32>) {
         let slot = self.slots.get(author);
         let is_undecided =

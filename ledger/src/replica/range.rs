@@ -33,11 +33,12 @@ impl Replica {
     }
 
     /// Like [`Replica::authors_in`], but also yields each author's position.
+    #[doc(hidden)]
     pub fn positioned_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         self.reconciled_in(range, false)
     }
 
-    /// Like [`Replica::positioned_in`], but yields only village members if `is_village` is set.
+    /// Like `Replica::positioned_in`, but yields only village members if `is_village` is set.
     pub(crate) fn reconciled_in(
         &self,
         range: Range,
@@ -61,6 +62,7 @@ impl Replica {
 
     /// Returns the single-position range of `author`. For `None`, returns that of position 0, which
     /// in practice contains no author.
+    #[doc(hidden)]
     pub fn range_of(&self, author: Option<&AuthorId>) -> Range {
         Range::around(64, author.map_or(0, |author| self.positions().of(author)))
     }

@@ -1,5 +1,8 @@
 //! Resource limits on the memory and work that a peer or user can demand of the engine, each with
 //! its rationale. The replica's limits are in [`hundi_ledger::limits`].
+//!
+//! The documentation lists the limits that a driver must respect or can configure. The others are
+//! internal tuning, and are described in the source.
 
 use hundi_ledger::limits::CARRY_WINDOW;
 use hundi_ledger::sync::{CACHE_OFFERS_MAX, ITEMS_PER_TURN_MAX};
@@ -14,10 +17,12 @@ pub const CROWD_MAX: usize = 16_000;
 
 /// Maximum number of links in a gateway's crowd without a certified key of their own: phones that
 /// have just joined, and attackers who only occupy slots.
+#[doc(hidden)]
 pub const CROWD_STRANGERS_MAX: usize = 1024;
 
 /// Eighths of the link slots that are protected from eviction for peers with a certified key. Each
 /// key gets one slot, and the most recently useful links have priority.
+#[doc(hidden)]
 pub const CERTIFIED_OF_EIGHT: usize = 6;
 
 /// Eighths of the link slots that are protected from eviction for other links that this node
@@ -25,13 +30,16 @@ pub const CERTIFIED_OF_EIGHT: usize = 6;
 ///
 /// To evict a new peer before it authenticates, an attacker must fill all unprotected slots within
 /// one round trip.
+#[doc(hidden)]
 pub const CHOSEN_OF_EIGHT: usize = 1;
 
 /// Number of protocol violations (malformed messages or invalid items) that closes a link. It
 /// exceeds one because an honest peer may relay data from a buggy build.
+#[doc(hidden)]
 pub const MISBEHAVIOUR_MAX: u32 = 8;
 
 /// Time after which one protocol violation is forgiven, in milliseconds.
+#[doc(hidden)]
 pub const MISBEHAVIOUR_FORGIVEN_MS: u64 = 60_000;
 
 /// Burst size of the rate limit on third-party entries and receipts sent to a peer without a
@@ -39,33 +47,41 @@ pub const MISBEHAVIOUR_FORGIVEN_MS: u64 = 60_000;
 ///
 /// A village makes a few hundred payments a day, so an unknown phone can collect them in one
 /// contact. A scraper with many identities gains little over one certified key.
+#[doc(hidden)]
 pub const STRANGER_ITEMS_MAX: u32 = 1024;
 
-/// Refill interval of the [`STRANGER_ITEMS_MAX`] rate limit, in milliseconds per item.
+/// Refill interval of the `STRANGER_ITEMS_MAX` rate limit, in milliseconds per item.
+#[doc(hidden)]
 pub const STRANGER_ITEM_MS: u64 = 100;
 
 /// Full scans of the replicated core that a peer without a certified key may trigger per minute. A
 /// sync session costs two scans if little differs and six if much does, and sessions are 15 seconds
 /// apart.
+#[doc(hidden)]
 pub const STRANGER_SCANS_PER_MINUTE: u64 = 16;
 
 /// Full scans of the replicated core that a peer with a certified key may trigger per minute. Such
 /// a peer has more to exchange and is known to a bank, but may still be hostile.
+#[doc(hidden)]
 pub const CERTIFIED_SCANS_PER_MINUTE: u64 = 16 * STRANGER_SCANS_PER_MINUTE;
 
 /// Minimum number of authors that one full scan is budgeted at, even if the core is smaller.
+#[doc(hidden)]
 pub const SCAN_AUTHORS_MIN: u64 = 4096;
 
 /// Maximum number of incoming payments that await this device's verdict, because records are
 /// missing or not valid yet. Each takes at most 5 KB in memory and in the store.
+#[doc(hidden)]
 pub const WAITING_MAX: usize = 256;
 
 /// Maximum number of undecided payments that a payee records per payer. It equals the number of
 /// entries that relays carry per author, which an honest payer never exceeds.
+#[doc(hidden)]
 pub const UNDECIDED_PER_PAYER_MAX: usize = CARRY_WINDOW as usize;
 
 /// Interval at which pending incoming payments are validated again without new data, in
 /// milliseconds.
+#[doc(hidden)]
 pub const JUDGE_AGAIN_MS: u64 = 10_000;
 
 /// Maximum number of stored payment requests, including paid and expired ones.
@@ -73,13 +89,16 @@ pub const REQUESTS_MAX: usize = 1024;
 
 /// Retention period of an expired payment request, in seconds. Within it, a late payment gets a
 /// non-final "expired" reply instead of a signed refusal.
+#[doc(hidden)]
 pub const REQUEST_KEPT_S: u32 = 7 * 24 * 3600;
 
 /// Capacity of each of the two generations of the shared-secret cache. A key agreement costs as
 /// much as a signature, and a cached secret takes 96 bytes.
+#[doc(hidden)]
 pub const SHARED_SECRETS_MAX: usize = 2048;
 
 /// Maximum number of bank faults stored as evidence. Even one needs human investigation.
+#[doc(hidden)]
 pub const FAULTS_MAX: usize = 64;
 
 /// Maximum number of items in one publish command. Split larger imports into several commands.
@@ -87,14 +106,17 @@ pub const PUBLISH_ITEMS_MAX: usize = 1024;
 
 /// Maximum number of unanswered payments that are offered again on a new link. An honest payer has
 /// fewer.
+#[doc(hidden)]
 pub const OFFERS_PER_LINK_MAX: usize = 16;
 
 /// Maximum number of this device's own entries and receipts pushed on a link after a sync session.
 /// The rest follow after the next session.
+#[doc(hidden)]
 pub const OWN_PUSHES_MAX: usize = 128;
 
 /// Maximum number of certified peers recorded as carrying one payment. Users see only the count,
 /// and a higher one adds no assurance.
+#[doc(hidden)]
 pub const CARRIERS_MAX: usize = 16;
 
 /// Default interval between sync sessions on a link, in milliseconds.
@@ -102,20 +124,25 @@ pub const SYNC_INTERVAL_MS: u64 = 15_000;
 
 /// Delay before a payee starts a sync session to confirm a payment notification, in milliseconds.
 /// The accompanying items arrive within it, and the confirmation stops the bank from resending.
+#[doc(hidden)]
 pub const ANSWER_SOON_MS: u64 = 1_000;
 
 /// Number of recently received checkpoints that a payee caches, at up to 11 KB each. A bank sends
 /// notified payments directly after the checkpoint that decides them.
+#[doc(hidden)]
 pub const TOLD_CHECKPOINTS_MAX: usize = 16;
 
 /// Maximum number of times that the sync interval doubles on an idle link.
+#[doc(hidden)]
 pub const SYNC_BACKOFF_MAX: u32 = 3;
 
 /// Time without a message after which the initiator restarts a sync session, in milliseconds.
+#[doc(hidden)]
 pub const SYNC_STALL_MS: u64 = 60_000;
 
 /// One in this many sync sessions reconciles even if the fingerprints match, so that a collision of
 /// six-byte fingerprints cannot persist.
+#[doc(hidden)]
 pub const SYNC_FORCED_ONE_IN: u8 = 16;
 
 /// Default number of authors cached in memory between calls, sized for a busy hour's working set.
@@ -124,32 +151,40 @@ pub const RESIDENT_AUTHORS_MAX: usize = 4096;
 
 /// Maximum number of author summaries written per call after a full load, which keeps one write
 /// batch to a few MB.
+#[doc(hidden)]
 pub const SUMMARIES_PER_CALL_MAX: usize = 8192;
 
 /// Maximum number of letters (addressed payments and their acknowledgements) in a village hub's
 /// mailbox: a large village's week. Most take half a KB.
+#[doc(hidden)]
 pub const LETTERS_MAX: usize = 16_384;
 
 /// Maximum number of one payer's payments that wait in the mailbox: twice the entries that relays
 /// carry per author.
+#[doc(hidden)]
 pub const LETTERS_PER_PAYER_MAX: usize = 2 * CARRY_WINDOW as usize;
 
 /// Maximum number of one payee's acknowledgements in the mailbox: a busy shop's week.
+#[doc(hidden)]
 pub const LETTERS_PER_PAYEE_MAX: usize = 2048;
 
 /// Maximum number of payments with an unknown payee in the mailbox. Every web wallet that connects
 /// is offered all of them.
+#[doc(hidden)]
 pub const LETTERS_TO_WHOMEVER_MAX: usize = 64;
 
 /// Time for which the mailbox keeps a decided payment for an absent payee, in seconds. The bank
 /// keeps notifying the payee for longer.
+#[doc(hidden)]
 pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
 
 /// Time for which the mailbox keeps a decided payment whose payee is unknown, in seconds.
+#[doc(hidden)]
 pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 
 /// Maximum number of recent web wallets for which a village hub requests grants: twice a large
 /// village.
+#[doc(hidden)]
 pub const VILLAGERS_MAX: usize = 4096;
 
 /// Maximum total size of the items in a courier parcel, in bytes: about 2,000 payments. The next
@@ -158,10 +193,12 @@ pub const PARCEL_BYTES_MAX: usize = 1 << 20;
 
 /// Maximum bytes of a courier parcel used for payers from outside the village. They may be a whole
 /// bank's customers, and a courier's network is slow.
+#[doc(hidden)]
 pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 
 /// Minimum interval between courier parcels on one link, in milliseconds. Building a parcel scans
 /// every author.
+#[doc(hidden)]
 pub const PARCEL_EVERY_MS: u64 = 2_000;
 
 /// Maximum number of authors that one link to a gateway follows (subscribes to): a large village
