@@ -4,6 +4,194 @@
 //! the embedding program (the *driver*) to execute. The driver owns sockets, files, clocks and
 //! randomness, so the engine is deterministic and needs only `alloc`.
 //!
+//! # Where the crates fit
+//!
+//! | Crate | Role |
+//! | --- | --- |
+//! | [`hundi-ledger`](hundi_ledger) | Records, cryptography, the replica and the sync protocol. |
+//! | `hundi-engine` | Decides what a device signs, accepts, stores and sends. |
+//! | `hundi-transports` | Encrypted links that carry the engine's messages as opaque bytes. |
+//! | `hundi-node` | A complete driver on Tokio, with a durable store, a local API and a CLI. |
+//!
+//! Use the daemon in `hundi-node` if your platform can run it. Otherwise, write a driver.
+//!
+//! # Embedding a node
+//!
+//! 1. Create the engine from your store with [`EngineLoader`] (fast) or [`Engine::load`] (verifies
+//!    every item). Pass [`Keys`] for a wallet, or `None` for a node that only relays.
+//! 2. Set the node's role, village and data budget, if it has any, with [`Engine::control`].
+//! 3. Pass each link event, message, timer tick and user [`Command`] to [`Engine::handle`].
+//! 4. Execute the outputs as the [`output`] module describes. In particular, release nothing until
+//!    the write that it depends on is durable.
+//! 5. Read state with queries such as [`Engine::balance`], [`Engine::history`] and
+//!    [`Engine::status`].
+//!
+//! The engine coordinates three components: the relay (items replicated for all authors), the
+//! wallet (this device's payments) and the links (peers). A village hub also has a
+//! store-and-forward mailbox.
+//!
+//! # A driver and a payment
+//!
+//! This driver keeps its store in memory and writes synchronously, so it can ignore each output's
+//! `after` field. A driver that writes in the background must hold the output until that batch is
+//! durable. The example hides a mock bank, the keys, the clock and the random number generator.
+//!
+//! ```
+//! use hundi_engine::ask::{self, Ask};
+//! use hundi_engine::{Answer, Config, Engine, Event, Input, Keys, LinkId, LinkKind};
+//! use hundi_engine::{Output, Payload, Write, wallet::PaymentState};
+//! use hundi_ledger::codec::{List, Text};
+//! use hundi_ledger::record::network::Network;
+//! use hundi_ledger::{money::Amount, replica::Key, sign::Verifier, sync::TAG_ITEM};
+//! use std::{collections::BTreeMap, mem::take};
+//! # use hundi_ledger::id::{AuthorId, BankNumber};
+//! # use hundi_ledger::{seal::SealingSecret, sign::SecretKey};
+//! # use std::sync::atomic::{AtomicU64, Ordering};
+//! # const NOW: u32 = hundi_people::START + 100;
+//! # fn now_ms() -> u64 { u64::from(NOW) * 1_000 }
+//! # fn entropy() -> [u8; 32] {
+//! #     static CALLS: AtomicU64 = AtomicU64::new(0);
+//! #     *blake3::hash(&CALLS.fetch_add(1, Ordering::Relaxed).to_le_bytes()).as_bytes()
+//! # }
+//! # let bank = hundi_people::Issuer::new("example");
+//! # let network = bank.network.clone();
+//! # let enrol = |seed: u8, limit: u64| {
+//! #     let signing = SecretKey::from_seed(&[seed; 32]);
+//! #     let sealing = SealingSecret::from_bytes(&[seed; 32]);
+//! #     let author = AuthorId { bank: BankNumber(1), key: signing.public() };
+//! #     let public = sealing.public();
+//! #     let mut items = vec![bank.certificate(), bank.granted(bank.grant(author, public, 0, 0))];
+//! #     if limit > 0 {
+//! #         items.push(bank.granted(bank.grant(author, public, 1, limit)));
+//! #     }
+//! #     (Keys { author, signing, sealing }, items)
+//! # };
+//! # let (payer_keys, payer_records) = enrol(1, 10_000);
+//! # let (payee_keys, payee_records) = enrol(2, 0);
+//!
+//! #[derive(Default)]
+//! struct Io {
+//!     items: BTreeMap<Key, Vec<u8>>,
+//!     state: BTreeMap<Vec<u8>, Vec<u8>>,
+//!     sent: Vec<(LinkId, Vec<u8>)>,
+//!     events: Vec<Event>,
+//!     wake_ms: Option<u64>,
+//! }
+//!
+//! struct Node {
+//!     engine: Engine,
+//!     io: Io,
+//! }
+//!
+//! impl Node {
+//!     fn new(network: Network, keys: Keys) -> Self {
+//!         let (config, mut verifier) = (Config::default(), Verifier::default());
+//!         let engine = Engine::load(config, network, Some(keys), vec![], vec![], &mut verifier);
+//!         Self { engine: engine.expect("an empty store is valid"), io: Io::default() }
+//!     }
+//!
+//!     /// Passes one input to the engine, and executes its outputs in order.
+//!     fn handle(&mut self, input: Input) -> Option<Answer> {
+//!         let io = &mut self.io;
+//!         let outputs = self.engine.handle(now_ms(), entropy(), input, &io.items);
+//!         let (mut durable, mut response) = (None, None);
+//!         for output in outputs {
+//!             match output {
+//!                 Output::Persist { number, writes } => {
+//!                     // A real store commits the batch atomically, and flushes it to disk.
+//!                     for write in writes {
+//!                         match write {
+//!                             Write::Item { key, bytes } => io.items.insert(key, bytes),
+//!                             Write::DeleteItem { key } => io.items.remove(&key),
+//!                             Write::State { key, bytes } => io.state.insert(key, bytes),
+//!                             Write::DeleteState { key } => io.state.remove(&key),
+//!                         };
+//!                     }
+//!                     durable = Some(number);
+//!                 }
+//!                 Output::Send { link, payload: Payload::Message(bytes), .. } => {
+//!                     io.sent.push((link, bytes));
+//!                 }
+//!                 Output::Send { link, payload: Payload::Item(key), .. } => {
+//!                     if let Some(item) = io.items.get(&key) {
+//!                         io.sent.push((link, [&[TAG_ITEM][..], &item[..]].concat()));
+//!                     }
+//!                 }
+//!                 Output::Answer { answer, .. } => response = Some(answer),
+//!                 Output::Event { event, .. } => io.events.push(event),
+//!                 // A real driver sets a timer, which passes `Input::Tick` at this time.
+//!                 Output::WakeAt { ms } => io.wake_ms = Some(ms),
+//!                 // A real driver also closes the connection.
+//!                 Output::CloseLink { link, .. } => io.sent.retain(|(to, _)| *to != link),
+//!                 // Only a gossip transport needs these.
+//!                 Output::Publish { .. } | Output::GossipVerdict { .. } => {}
+//!             }
+//!         }
+//!         if let Some(number) = durable {
+//!             self.handle(Input::Persisted { number });
+//!         }
+//!         response
+//!     }
+//!
+//!     /// Executes a command, and returns its typed response.
+//!     fn ask<A: Ask>(&mut self, command: A) -> A::Answer {
+//!         let answer = self.handle(Input::Command { id: 1, command: command.into() });
+//!         answer.and_then(A::read).expect("every command is answered")
+//!     }
+//! }
+//!
+//! /// Stands in for a transport: delivers messages until both nodes are idle.
+//! fn exchange(a: &mut Node, b: &mut Node) {
+//!     while !a.io.sent.is_empty() || !b.io.sent.is_empty() {
+//!         for (link, bytes) in take(&mut a.io.sent) {
+//!             b.handle(Input::Message { link, bytes });
+//!         }
+//!         for (link, bytes) in take(&mut b.io.sent) {
+//!             a.handle(Input::Message { link, bytes });
+//!         }
+//!     }
+//! }
+//!
+//! // 1. Create two wallets, and import the certificate and grants that their bank issued.
+//! let mut payer = Node::new(network.clone(), payer_keys);
+//! let mut payee = Node::new(network, payee_keys);
+//! payer.ask(ask::Publish { items: payer_records });
+//! payee.ask(ask::Publish { items: payee_records });
+//!
+//! // 2. Connect them. A real link takes this hash from its transport's handshake.
+//! let (link, kind, handshake_hash) = (LinkId(1), LinkKind::Mesh, entropy());
+//! payer.handle(Input::LinkUp { link, handshake_hash, initiator: true, kind });
+//! payee.handle(Input::LinkUp { link, handshake_hash, initiator: false, kind });
+//! exchange(&mut payer, &mut payee);
+//!
+//! // 3. The payee shows a request, usually as a QR code, and the payer pays it.
+//! let price = Amount::new(1_000)?;
+//! let request = payee.ask(ask::Request {
+//!     currency: None,
+//!     amount: Some(price),
+//!     memo: Text::new("rice")?,
+//!     expires_s: 3_600,
+//!     standing: false,
+//!     hints: List::default(),
+//! })?;
+//! let id = payer.ask(ask::Pay { request, amount: None, memo: None, category: 0, again: false })?;
+//! exchange(&mut payer, &mut payee);
+//!
+//! // 4. The payee has verified the payment offline, and the payer holds its receipt.
+//! for node in [&payer, &payee] {
+//!     let payment = node.engine.payment(&id, &node.io.items).expect("a known payment");
+//!     assert_eq!(payment.state, PaymentState::Received);
+//! }
+//! let balance = payee.engine.balance(NOW, &payee.io.items).expect("a wallet");
+//! assert_eq!(balance.received_verified, price);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! The payment becomes [`Settled`](wallet::PaymentState::Settled) once any node has carried it to
+//! the bank, and the bank's checkpoint has come back.
+//!
+//! # Relays and gossip
+//!
 //! In this example a relay receives a bank certificate by gossip, and approves forwarding it once
 //! it is stored:
 //!
@@ -27,21 +215,6 @@
 //! assert!(outputs.contains(&forward));
 //! # Ok::<(), hundi_engine::LoadError>(())
 //! ```
-//!
-//! # Embedding a node
-//!
-//! 1. Create the engine from your store with [`EngineLoader`] (fast) or [`Engine::load`] (verifies
-//!    every item). Pass [`Keys`] for a wallet, or `None` for a node that only relays.
-//! 2. Set the node's role, village and data budget, if it has any, with [`Engine::control`].
-//! 3. Pass each link event, message, timer tick and user [`Command`] to [`Engine::handle`].
-//! 4. Execute the outputs as the [`output`] module describes. In particular, release nothing until
-//!    the write that it depends on is durable.
-//! 5. Read state with queries such as [`Engine::balance`], [`Engine::history`] and
-//!    [`Engine::status`].
-//!
-//! The engine coordinates three components: the relay (items replicated for all authors), the
-//! wallet (this device's payments) and the links (peers). A village hub also has a
-//! store-and-forward mailbox.
 //!
 //! # Terms
 //!
