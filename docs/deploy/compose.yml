@@ -97,7 +97,7 @@ services:
       - gateway-a:/var/lib/hundi-gateway
       - bank:/run/bank:ro
       - password:/run/password:ro
-    # Must exceed drain_s.
+    # Must exceed 1.25 times drain_s, which includes the last writes to disk.
     stop_grace_period: 45s
     restart: unless-stopped
     depends_on:
