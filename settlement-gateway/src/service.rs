@@ -111,37 +111,46 @@ impl Service {
     }
 
     /// Runs a customer database operation on the blocking thread pool.
-    pub(crate) async fn with_db<T: Send + 'static>(
+    pub(crate) fn with_db<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&dyn Database) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, Problem> {
+        query: impl FnOnce(&dyn Database) -> Result<T, StoreError> + Send + 'static,
+    ) -> impl Future<Output = Result<T, Problem>> {
         let db = Arc::clone(&self.db);
-        Ok(blocking(move || ask(&*db)).await??)
+        run_blocking(Box::new(move || Ok(Box::new(query(&*db)?))))
     }
 
     /// Like [`Self::with_db`], and passes the time at which the query runs.
-    pub(crate) async fn with_db_at<T: Send + 'static>(
+    pub(crate) fn with_db_at<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&dyn Database, u64) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, Problem> {
-        let (db, clock) = (Arc::clone(&self.db), self.clock.clone());
-        Ok(blocking(move || ask(&*db, clock.now())).await??)
+        query: impl FnOnce(&dyn Database, u64) -> Result<T, StoreError> + Send + 'static,
+    ) -> impl Future<Output = Result<T, Problem>> {
+        let clock = self.clock.clone();
+        self.with_db(move |db| query(db, clock.now()))
     }
 }
 
 /// Runs `work` on the blocking thread pool.
 ///
 /// Dropping the future cancels work that has not started, so clients that keep disconnecting cannot
-/// build up a backlog. The closure and its result are type-erased so that Tokio's task code is
-/// compiled once instead of once per call site.
-pub(crate) async fn blocking<T: Send + 'static>(
+/// build up a backlog.
+pub(crate) fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Problem> {
-    type Answer = Box<dyn Any + Send>;
-    let work = move || -> Answer { Box::new(work()) };
-    let work: Box<dyn FnOnce() -> Answer + Send> = Box::new(work);
-    let done = AbortOnDropHandle::new(spawn_blocking(work)).await.map_err(Problem::internal)?;
-    done.downcast().map(|done| *done).map_err(|_| Problem::internal("unexpected task result type"))
+) -> impl Future<Output = Result<T, Problem>> {
+    run_blocking(Box::new(move || Ok(Box::new(work()))))
+}
+
+/// Type-erased blocking work. Hundreds of call sites share one copy of Tokio's task code, and one
+/// future for each result type.
+type BlockingWork = Box<dyn FnOnce() -> Result<Box<dyn Any + Send>, StoreError> + Send>;
+
+async fn run_blocking<T: 'static>(work: BlockingWork) -> Result<T, Problem> {
+    async fn run(work: BlockingWork) -> Result<Box<dyn Any + Send>, Problem> {
+        Ok(AbortOnDropHandle::new(spawn_blocking(work)).await.map_err(Problem::internal)??)
+    }
+    match run(work).await?.downcast() {
+        Ok(result) => Ok(*result),
+        Err(_) => Err(Problem::internal("unexpected task result type")),
+    }
 }
 
 /// Runs `work` on a dedicated thread, so that a slow remote server cannot exhaust a shared pool. The

@@ -188,17 +188,25 @@ impl BankHandle {
     ///
     /// # Errors
     /// Fails if the gateway is stopping or the journal is unavailable.
-    pub async fn ask<T: Send + 'static>(
+    pub fn ask<T: Send + 'static>(
         &self,
         question: impl FnOnce(&Bank) -> T + Send + 'static,
+    ) -> impl Future<Output = Result<T, AskBankError>> {
+        // Boxing first lets all call sites with the same result type share one future.
+        self.ask_boxed(Box::new(question))
+    }
+
+    async fn ask_boxed<T: Send + 'static>(
+        &self,
+        question: Box<dyn FnOnce(&Bank) -> T + Send>,
     ) -> Result<T, AskBankError> {
         let (reply, answer) = oneshot::channel();
-        let question = Box::new(move |bank: &Bank| -> SendReply {
+        let query = Box::new(move |bank: &Bank| -> SendReply {
             let found = question(bank);
             // Sending fails only if the caller has stopped waiting.
             Box::new(move || drop(reply.send(found)))
         });
-        self.requests.send(Request::Query(question)).await.map_err(|_| AskBankError::Stopping)?;
+        self.requests.send(Request::Query(query)).await.map_err(|_| AskBankError::Stopping)?;
         answer.await.map_err(|_| self.no_reply_error())
     }
 
@@ -230,7 +238,7 @@ mod tests {
     use tokio::sync::Semaphore;
 
     #[tokio::test]
-    async fn who_hangs_up_takes_up_room_until_the_bank_has_decided() {
+    async fn permits_are_held_after_client_disconnects() {
         let (requests, mut inbox) = mpsc::channel(1);
         let bank = BankHandle { requests, network: NetworkId([1; 32]) };
         let (bytes, items) = (Arc::new(Semaphore::new(1)), Arc::new(Semaphore::new(1)));

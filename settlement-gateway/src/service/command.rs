@@ -246,12 +246,17 @@ fn json_response<A: Serialize>(
 }
 
 impl<By: Caller> Command<By> {
-    fn new(path: &'static str, what: &'static str, told: DescribeFn, run: Handler<By>) -> Self {
+    fn new(
+        path: &'static str,
+        summary: &'static str,
+        describe: DescribeFn,
+        run: Handler<By>,
+    ) -> Self {
         Self {
             path,
-            summary: what,
+            summary,
             tag: "",
-            describe: told,
+            describe,
             input: InputKind::Query,
             returns_file: false,
             role: By::READER,
@@ -292,8 +297,8 @@ impl<By: Caller> Command<By> {
     }
 
     /// Makes the JSON body optional and replaces the OpenAPI description to match.
-    pub(super) fn optional_body(self, told: DescribeFn) -> Self {
-        Self { input: InputKind::OptionalJson, describe: told, ..self }
+    pub(super) fn optional_body(self, describe: DescribeFn) -> Self {
+        Self { input: InputKind::OptionalJson, describe, ..self }
     }
 
     /// Runs the endpoint's handler. The caller's permissions must already have been checked.
