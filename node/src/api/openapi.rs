@@ -13,7 +13,7 @@ use axum::{Extension, Json, Router};
 use std::collections::BTreeMap;
 use std::future::{Future, ready};
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::path::{
     HttpMethod, OperationBuilder, Parameter, ParameterBuilder, ParameterIn, Paths,
@@ -21,7 +21,7 @@ use utoipa::openapi::path::{
 use utoipa::openapi::request_body::RequestBodyBuilder;
 use utoipa::openapi::schema::{ComponentsBuilder, ObjectBuilder, Schema, Type};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
-use utoipa::openapi::{InfoBuilder, OpenApiBuilder, Ref, RefOr, Required, ResponseBuilder};
+use utoipa::openapi::{Info, InfoBuilder, OpenApiBuilder, Ref, RefOr, Required, ResponseBuilder};
 use utoipa::{IntoParams, ToSchema};
 
 /// Path of the OpenAPI document.
@@ -232,13 +232,69 @@ described!((M, B, C, D, E, G), M, B C D E G);
 /// per handler would make up a third of the compiled code.
 type ErasedHandler<S> = Arc<dyn Fn(Request, S) -> ResponseFuture + Send + Sync>;
 
+type BoxedDescribe =
+    Box<dyn FnOnce(OperationBuilder, &mut Schemas) -> OperationBuilder + Send + Sync>;
+
 type ResponseFuture = Pin<Box<dyn Future<Output = Response> + Send>>;
+
+/// The paths and schemas of an OpenAPI document.
+#[derive(Default)]
+struct Document {
+    paths: Paths,
+    schemas: Schemas,
+}
+
+/// A deferred change to the document. The document is built on its first request, because building
+/// it would otherwise be a large part of a program's start-up.
+type DocumentEdit = Box<dyn FnOnce(&mut Document) + Send + Sync>;
+
+impl Document {
+    fn build(edits: Vec<DocumentEdit>) -> Self {
+        let mut document = Self::default();
+        for edit in edits {
+            edit(&mut document);
+        }
+        document
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.paths.merge(other.paths);
+        for (name, schema) in other.schemas.0 {
+            self.schemas.register(name, schema);
+        }
+    }
+
+    /// Serialises the document, with `P` as the body of every operation's error response.
+    fn into_json<P: ToSchema>(self, info: Info) -> String {
+        let Self { mut paths, mut schemas } = self;
+        let error = ContentBuilder::new().schema(Some(schemas.refer::<P>())).build();
+        let error = ResponseBuilder::new()
+            .description("Error. `detail` gives the cause and the next step.")
+            .content("application/problem+json", error)
+            .build();
+        for item in paths.paths.values_mut() {
+            for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
+                operation.responses.responses.insert("default".to_owned(), error.clone().into());
+            }
+        }
+        let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
+        let components =
+            ComponentsBuilder::new().schemas_from_iter(schemas.0).security_scheme(TOKEN, token);
+        let document = OpenApiBuilder::new()
+            .info(info)
+            .paths(paths)
+            .components(Some(components.build()))
+            .security(Some([SecurityRequirement::new(TOKEN, [""; 0])]))
+            .build();
+        // Serialising plain data cannot fail.
+        document.to_json().unwrap_or_default()
+    }
+}
 
 /// An axum router together with the OpenAPI description of its routes.
 pub struct Routes<S> {
     router: Router<S>,
-    paths: Paths,
-    schemas: Schemas,
+    edits: Vec<DocumentEdit>,
     is_open: bool,
     tag: Option<&'static str>,
 }
@@ -246,8 +302,7 @@ pub struct Routes<S> {
 impl<S: Clone + Send + Sync + 'static> Routes<S> {
     /// Creates an empty set of routes that are documented as requiring a bearer token.
     pub fn guarded() -> Self {
-        let (paths, schemas) = (Paths::new(), Schemas::default());
-        Self { router: Router::new(), paths, schemas, is_open: false, tag: None }
+        Self { router: Router::new(), edits: Vec::new(), is_open: false, tag: None }
     }
 
     /// Creates an empty set of routes that are documented as unauthenticated.
@@ -281,8 +336,27 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         self.add(HttpMethod::Post, path, what, handler)
     }
 
-    /// Adds a route with a type-erased handler: `POST` if `is_change`, otherwise `GET`. `told`
-    /// supplies the request and response schemas, which cannot be derived from such a handler.
+    /// Adds a route whose handler takes the raw request: `POST` if `is_change`, otherwise `GET`.
+    /// `describe` supplies the request and response schemas.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn raw<A: Future<Output = Response> + Send + 'static>(
+        self,
+        is_change: bool,
+        path: &str,
+        what: &str,
+        describe: impl FnOnce(OperationBuilder, &mut Schemas) -> OperationBuilder
+        + Send
+        + Sync
+        + 'static,
+        handler: impl Fn(Request, S) -> A + Send + Sync + 'static,
+    ) -> Self {
+        let method = if is_change { HttpMethod::Post } else { HttpMethod::Get };
+        let call = move |request, state| -> ResponseFuture { Box::pin(handler(request, state)) };
+        self.route(method, path, what, Box::new(describe), Arc::new(call))
+    }
+
+    /// Like [`Self::raw`], but calls `describe` at once, so that it may borrow.
     #[must_use]
     #[doc(hidden)]
     pub fn told<A: Future<Output = Response> + Send + 'static>(
@@ -290,24 +364,35 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         is_change: bool,
         path: &str,
         what: &str,
-        told: impl FnOnce(OperationBuilder, &mut Schemas) -> OperationBuilder,
-        answer: impl Fn(Request, S) -> A + Send + Sync + 'static,
+        describe: impl FnOnce(OperationBuilder, &mut Schemas) -> OperationBuilder,
+        handler: impl Fn(Request, S) -> A + Send + Sync + 'static,
     ) -> Self {
         let method = if is_change { HttpMethod::Post } else { HttpMethod::Get };
-        let operation = told(self.operation(&method, path, what), &mut self.schemas);
-        let answer = move |request, state| -> ResponseFuture { Box::pin(answer(request, state)) };
-        self.route(method, path, operation, Arc::new(answer))
+        let mut document = Document::build(std::mem::take(&mut self.edits));
+        let operation = describe(self.operation(&method, path, what), &mut document.schemas);
+        self.edit(move |it| it.merge(document)).raw(
+            is_change,
+            path,
+            what,
+            |_, _| operation,
+            handler,
+        )
     }
 
-    fn add<H, T>(mut self, method: HttpMethod, path: &str, what: &str, handler: H) -> Self
+    fn add<H, T>(self, method: HttpMethod, path: &str, what: &str, handler: H) -> Self
     where
         H: Handler<T, S> + DescribeHandler<T>,
     {
-        let operation = H::describe(self.operation(&method, path, what), &mut self.schemas);
+        let describe: DescribeFn = H::describe;
         let call = move |request, state| -> ResponseFuture {
             Box::pin(handler.clone().call(request, state))
         };
-        self.route(method, path, operation, Arc::new(call))
+        self.route(method, path, what, Box::new(describe), Arc::new(call))
+    }
+
+    fn edit(mut self, edit: impl FnOnce(&mut Document) + Send + Sync + 'static) -> Self {
+        self.edits.push(Box::new(edit));
+        self
     }
 
     /// Starts an operation with its ID, summary, path parameters and security requirement.
@@ -332,13 +417,18 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         mut self,
         method: HttpMethod,
         path: &str,
-        operation: OperationBuilder,
+        what: &str,
+        describe: BoxedDescribe,
         handler: ErasedHandler<S>,
     ) -> Self {
         let handler = move |State(state): State<S>, request: Request| handler(request, state);
         let handler = if method == HttpMethod::Get { get(handler) } else { post(handler) };
-        self.paths.add_path_operation(path, vec![method], operation.build());
-        Self { router: self.router.route(path, handler), ..self }
+        self.router = self.router.route(path, handler);
+        let (operation, path) = (self.operation(&method, path, what), path.to_owned());
+        self.edit(move |document| {
+            let operation = describe(operation, &mut document.schemas);
+            document.paths.add_path_operation(path, vec![method], operation.build());
+        })
     }
 
     /// Returns a clone of the router without the OpenAPI description.
@@ -355,49 +445,36 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
     /// Adds the routes and schemas of `others`.
     #[must_use]
     pub fn merge(mut self, others: Self) -> Self {
-        self.paths.merge(others.paths);
-        for (name, schema) in others.schemas.0 {
-            self.schemas.register(name, schema);
-        }
-        Self { router: self.router.merge(others.router), ..self }
+        let Self { router, edits, .. } = others;
+        self.router = self.router.merge(router);
+        self.edit(move |document| document.merge(Document::build(edits)))
     }
 
     /// Lets `amend` change each schema. Call it after the last merge.
     #[must_use]
-    pub fn amend_schemas(mut self, amend: fn(&str, &mut RefOr<Schema>)) -> Self {
-        self.schemas.0.iter_mut().for_each(|(name, schema)| amend(name, schema));
-        self
+    pub fn amend_schemas(self, amend: fn(&str, &mut RefOr<Schema>)) -> Self {
+        self.edit(move |document| {
+            document.schemas.0.iter_mut().for_each(|(name, schema)| amend(name, schema));
+        })
     }
 
     /// Builds the router, adding an unauthenticated route that serves the OpenAPI document. `P` is
     /// the body of error responses.
     pub fn finish<P: ToSchema>(self, title: &str, about: &str) -> Router<S> {
-        let document = Arc::new(OnceLock::new());
-        let answer = Arc::clone(&document);
-        let answer = move || ready(Description(answer.get().cloned().unwrap_or_default()));
-        let own = Self::open().tag("System").get(PATH, "Get this OpenAPI document", answer);
-        let Self { router, mut paths, mut schemas, .. } = self.merge(own);
-        let refusal = ContentBuilder::new().schema(Some(schemas.refer::<P>())).build();
-        let refusal = ResponseBuilder::new()
-            .description("Error. `detail` gives the cause and the next step.")
-            .content("application/problem+json", refusal)
-            .build();
-        for item in paths.paths.values_mut() {
-            for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
-                operation.responses.responses.insert("default".to_owned(), refusal.clone().into());
-            }
-        }
-        let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
-        let components =
-            ComponentsBuilder::new().schemas_from_iter(schemas.0).security_scheme(TOKEN, token);
-        let description = OpenApiBuilder::new()
-            .info(InfoBuilder::new().title(title).version("1").description(Some(about)).build())
-            .paths(paths)
-            .components(Some(components.build()))
-            .security(Some([SecurityRequirement::new(TOKEN, [""; 0])]))
-            .build();
-        // Neither call can fail: the document is plain data, and the cell is set only here.
-        let _already_set = document.set(description.to_json().unwrap_or_default());
+        // The document lists its own route, so the route exists before the document's edits do.
+        let document =
+            Arc::new(OnceLock::<LazyLock<String, Box<dyn FnOnce() -> String + Send>>>::new());
+        let served = Arc::clone(&document);
+        let serve = move || {
+            ready(Description(served.get().map(|it| String::clone(it)).unwrap_or_default()))
+        };
+        let own = Self::open().tag("System").get(PATH, "Get this OpenAPI document", serve);
+        let Self { router, edits, .. } = self.merge(own);
+        let info = InfoBuilder::new().title(title).version("1").description(Some(about)).build();
+        let into_json: fn(Document, Info) -> String = Document::into_json::<P>;
+        document.get_or_init(|| {
+            LazyLock::new(Box::new(move || into_json(Document::build(edits), info)))
+        });
         router
     }
 }

@@ -4,6 +4,7 @@ use hundi_node::pasted;
 use ipnet::IpNet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 
@@ -14,6 +15,9 @@ const SYSTEM_BUNDLES: [&str; 4] = [
     "/etc/ssl/ca-bundle.pem",
     "/etc/ssl/cert.pem",
 ];
+
+static SYSTEM_AUTHORITIES: LazyLock<Option<Vec<CertificateDer<'static>>>> =
+    LazyLock::new(|| SYSTEM_BUNDLES.iter().find_map(|it| read_certificates(it.as_ref()).ok()));
 
 /// The receivers that the gateway trusts and may reach.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -39,8 +43,11 @@ impl Webhooks {
         });
         let named =
             std::env::var_os("SSL_CERT_FILE").and_then(|it| read_certificates(it.as_ref()).ok());
-        let system = SYSTEM_BUNDLES.iter().find_map(|it| read_certificates(it.as_ref()).ok());
-        Ok([own.transpose()?, named, system].into_iter().flatten().flatten().collect())
+        Ok([own.transpose()?, named, SYSTEM_AUTHORITIES.clone()]
+            .into_iter()
+            .flatten()
+            .flatten()
+            .collect())
     }
 }
 

@@ -159,16 +159,16 @@ where
     let current = commands.iter().map(|it| (it, it.path.to_owned()));
     let former = commands.iter().filter_map(|it| Some((it, deprecated_path(it.path)?)));
     current.chain(former).fold(Routes::guarded(), |all, (command, path)| {
-        let describe = |operation, schemas: &mut Schemas| {
-            let operation = (command.describe)(operation, schemas)
-                .deprecated((path != command.path).then_some(Deprecated::True));
+        let deprecated = (path != command.path).then_some(Deprecated::True);
+        let describe = move |operation, schemas: &mut Schemas| {
+            let operation = (command.describe)(operation, schemas).deprecated(deprecated);
             match command.idempotency.or(By::IDEMPOTENCY).filter(|_| command.is_change) {
                 Some(scope) => idempotency::describe(operation, scope != Creation),
                 None => operation,
             }
         };
         let (app, statuses) = (Arc::clone(app), Arc::new(OnceLock::new()));
-        all.tag(command.tag).told(
+        all.tag(command.tag).raw(
             command.is_change,
             &path,
             command.summary,

@@ -31,7 +31,7 @@ pub(super) fn api() -> Routes<Arc<PublicListener>> {
         .get("/v1/checkout/{id}", "Preview an order", show_order)
         .post("/v1/checkout/{id}/offline", "Submit an offline payment", submit_offline)
         .get("/v1/checkout/links/{id}", "Preview a payment link", show_link)
-        .told(
+        .raw(
             true,
             "/v1/checkout/links/{id}/orders",
             "Create an order from a link",
