@@ -81,7 +81,7 @@ fn visitor_payment_settles_through_shop_village() {
     assert_eq!((world.entries_stored(carrier), world.entries_stored(stranger)), (1, 0));
 
     world.call_bank(carrier, gateway);
-    assert_eq!(world.told(gateway), [id].into());
+    assert_eq!(world.reported_to_bank(gateway), [id].into());
     let receipts =
         world.devices[gateway].store.items.keys().filter(|it| matches!(it, Key::Receipt(..)));
     assert_eq!(receipts.count(), 1);

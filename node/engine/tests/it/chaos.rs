@@ -32,7 +32,7 @@ fn run(seed: u64, reached: &mut Coverage) {
         world.add(device as u8 + 1, [20_000, 0][device % 2]);
     }
     let mut links: Vec<LinkId> = Vec::new();
-    let mut told: BTreeMap<(usize, Hash), PaymentState> = BTreeMap::new();
+    let mut signed: BTreeMap<(usize, Hash), PaymentState> = BTreeMap::new();
     for _ in 0..200 {
         let (a, b) = (rng.index(DEVICES), rng.index(DEVICES));
         match rng.index(12) {
@@ -99,7 +99,7 @@ fn run(seed: u64, reached: &mut Coverage) {
         for (at, device) in world.devices.iter_mut().enumerate() {
             for (_, answer) in std::mem::take(&mut device.answers) {
                 if let Answer::Pay(Ok(id)) | Answer::Refund(Ok(id)) = answer {
-                    told.insert((at, id), PaymentState::Signed);
+                    signed.insert((at, id), PaymentState::Signed);
                 }
             }
         }
@@ -118,7 +118,7 @@ fn run(seed: u64, reached: &mut Coverage) {
         assert!(!world.is_stopped(device), "seed {seed}: nobody signed elsewhere");
         assert!(!world.holds_proof(device, &author(device as u8 + 1)));
     }
-    for (payer, id) in told.keys() {
+    for (payer, id) in signed.keys() {
         assert!(
             world.devices[*payer].engine.payment(id, &world.devices[*payer].store).is_some(),
             "seed {seed}: told, then lost"

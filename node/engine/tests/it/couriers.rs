@@ -44,8 +44,8 @@ fn count_delivered(payments: usize, forks: u8, courier_knows_first: bool) -> usi
     world.meet(payee, courier, 60);
     let gateway = world.add_gateway();
     world.meet(courier, gateway, 60);
-    let told = world.told(gateway);
-    ids.iter().filter(|id| told.contains(id)).count()
+    let reported = world.reported_to_bank(gateway);
+    ids.iter().filter(|id| reported.contains(id)).count()
 }
 
 /// Payments before the conflict are paid in full, so they take priority however many conflicting
@@ -74,7 +74,7 @@ fn courier_delivers_all_payments_of_busy_stall() {
     world.meet(stall, courier, 60);
     world.meet(courier, gateway, 60);
     let receipts = world.devices[gateway].engine.replica().receipts().count();
-    assert_eq!((receipts, world.told(gateway).len()), (150, 150));
+    assert_eq!((receipts, world.reported_to_bank(gateway).len()), (150, 150));
 }
 
 /// A relay stays connected to a gateway and neither authenticates. Receipts beyond the rate limit
@@ -133,7 +133,7 @@ fn disputed_payment_syncs_despite_equal_cores() {
         world.meet(ends[0], ends[1], 600);
         world.meet(payee, courier, 600);
         world.meet(ends[0], ends[1], 600);
-        assert!(world.told(gateway).contains(&id), "gateway opens: {gateway_opens}");
+        assert!(world.reported_to_bank(gateway).contains(&id), "gateway opens: {gateway_opens}");
     }
 }
 
@@ -170,8 +170,8 @@ fn payee_delivers_disputed_payments_in_one_contact() {
         let seed = (10..).find(|seed| scope_bits == 0 || is_outside(seed)).unwrap();
         let (gateway, ids) = setup_disputed_payments(&mut world, payee, seed, 5);
         world.meet(payee, gateway, 5);
-        let told = world.told(gateway);
-        let brought = ids.iter().filter(|id| told.contains(id)).count();
+        let reported = world.reported_to_bank(gateway);
+        let brought = ids.iter().filter(|id| reported.contains(id)).count();
         assert_eq!(brought, ids.len(), "scope of {scope_bits} bits");
     }
 }
@@ -195,8 +195,8 @@ fn earlier_pushes_are_accepted_during_session() {
     let answer = world.command(gateway, Command::Tell(ask::Tell { link, items }));
     assert!(matches!(answer, Answer::Tell(Some(_))));
     world.pass(5);
-    let told = world.told(gateway);
-    assert_eq!(ids.iter().filter(|id| told.contains(id)).count(), ids.len());
+    let reported = world.reported_to_bank(gateway);
+    assert_eq!(ids.iter().filter(|id| reported.contains(id)).count(), ids.len());
 }
 
 /// The courier holds a bulletin that is a week newer than the payment.
@@ -214,5 +214,5 @@ fn courier_delivers_week_old_payment() {
     world.meet(payee, courier, 600);
     let gateway = world.add_gateway();
     world.meet(courier, gateway, 600);
-    assert!(world.told(gateway).contains(&id));
+    assert!(world.reported_to_bank(gateway).contains(&id));
 }

@@ -116,7 +116,7 @@ fn disputed_payment_arrives(decided: u32) -> bool {
     world.meet(payee, courier, 600);
     let gateway = world.add_gateway();
     world.meet(courier, gateway, 600);
-    world.told(gateway).contains(&id)
+    world.reported_to_bank(gateway).contains(&id)
 }
 
 #[test]

@@ -283,8 +283,8 @@ fn all_double_spent_payments_reach_gateway() {
         world.connect(*payee, gateway, Over::Link);
     }
     world.pass(1_800);
-    let told = world.told(gateway);
-    let lacking = paid.iter().filter(|(_, id)| !told.contains(id)).count();
+    let reported = world.reported_to_bank(gateway);
+    let lacking = paid.iter().filter(|(_, id)| !reported.contains(id)).count();
     assert_eq!(lacking, 0, "of {} payments", paid.len());
     let status = world.devices[gateway].engine.status();
     assert_eq!(status.entries, 0, "{status:?}");

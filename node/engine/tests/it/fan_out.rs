@@ -36,7 +36,7 @@ fn payment_cost_is_independent_of_phone_count() {
         assert_eq!(connected(&world, gateway).len(), usize::from(count));
         let before = world.devices[gateway].sends;
         let id = world.pay_at_stall(phones[0], phones[1], 100);
-        assert!(world.told(gateway).contains(&id));
+        assert!(world.reported_to_bank(gateway).contains(&id));
         world.devices[gateway].sends - before
     });
     assert_eq!(sent[0], sent[1]);

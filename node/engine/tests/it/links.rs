@@ -133,7 +133,7 @@ fn connection_flood_does_not_lock_out_payee() {
     connect_strangers(&mut world, gateway, 3_000_000..3_000_000 + 2 * LINKS_MAX as u64);
     let id = world.pay_at_stall(payer, payee, 100);
     world.pass(60);
-    assert!(world.told(gateway).contains(&id));
+    assert!(world.reported_to_bank(gateway).contains(&id));
     let peers = world.devices[gateway].engine.peers();
     assert_eq!(peers.len(), LINKS_MAX);
     assert!(peers.iter().any(|peer| peer.link == link && peer.author == Some(author(2))));

@@ -281,7 +281,7 @@ fn courier_round_trip_settles_100_payments() {
     let gateway = world.add_gateway();
     (1..=22).for_each(|seed| world.publish(gateway, world.records(seed, LIMIT)));
     world.publish(gateway, parcel.items.clone());
-    assert_eq!(world.told(gateway).len(), 100);
+    assert_eq!(world.reported_to_bank(gateway).len(), 100);
     let about =
         ParcelSubjects::read(world.devices[gateway].engine.replica().trust(), &parcel.items);
     let is_answered = |world: &World| {

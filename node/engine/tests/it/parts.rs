@@ -42,15 +42,16 @@ fn deliver_part(world: &mut World, part: &Hash) {
 /// Gives the payee a checkpoint that settles both parts, then the parts listed in `brought`.
 fn settle(world: &mut World, [first, second]: [Hash; 2], brought: &[Hash]) {
     let named = [(0, first, Outcome::Settled), (1, second, Outcome::Settled)];
-    let told = world.bank.checkpoint_with(author(PHONE), 1, Some((1, second)), &named, |told| {
-        let live = [(1, 500), (2, 300)].map(|(serial, total)| LiveGrant {
-            serial: Serial(serial),
-            total: amount(total),
-            settled: amount(total),
+    let checkpoint =
+        world.bank.checkpoint_with(author(PHONE), 1, Some((1, second)), &named, |checkpoint| {
+            let live = [(1, 500), (2, 300)].map(|(serial, total)| LiveGrant {
+                serial: Serial(serial),
+                total: amount(total),
+                settled: amount(total),
+            });
+            (checkpoint.live, checkpoint.carry_to) = (List::new(live.to_vec()).unwrap(), 65);
         });
-        (told.live, told.carry_to) = (List::new(live.to_vec()).unwrap(), 65);
-    });
-    world.publish(1, vec![told]);
+    world.publish(1, vec![checkpoint]);
     for id in brought {
         let entry = world.devices[0].store.item(&Key::entry(author(PHONE), *id)).unwrap();
         world.publish(1, vec![entry]);

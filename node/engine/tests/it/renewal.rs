@@ -98,7 +98,7 @@ fn renewed_grant_arrives_later_through_relay() {
     world.meet(0, 2, 60);
     let [(at, _, id)] = grant_requests(&world)[..] else { panic!("{:?}", grant_requests(&world)) };
     let next = half(&world, 3, world.now(), 1);
-    let told = checkpoint_up_to(&world, 1, (at, id), &[(1, HALF), (2, 0), (3, 0)]);
+    let checkpoint = checkpoint_up_to(&world, 1, (at, id), &[(1, HALF), (2, 0), (3, 0)]);
     world.publish(2, vec![next.clone()]);
     world.meet(0, 2, 60);
     assert_eq!(
@@ -106,7 +106,7 @@ fn renewed_grant_arrives_later_through_relay() {
         [(2, HALF)],
         "payees want a checkpoint that reaches the new one"
     );
-    world.publish(2, vec![told]);
+    world.publish(2, vec![checkpoint]);
     world.meet(0, 2, 60);
     assert_eq!(remaining_limits(&world), [(2, HALF), (3, HALF)]);
     assert_eq!(grant_requests(&world).len(), 1);
@@ -130,9 +130,9 @@ fn checkpoint_up_to(
         total: amount(*total),
         settled: amount(0),
     });
-    world.bank.checkpoint_with(author(PHONE), number, Some(last), &[], |told| {
-        told.live = List::new(live.collect()).unwrap();
-        told.carry_to = last.0 + 64;
+    world.bank.checkpoint_with(author(PHONE), number, Some(last), &[], |checkpoint| {
+        checkpoint.live = List::new(live.collect()).unwrap();
+        checkpoint.carry_to = last.0 + 64;
     })
 }
 
@@ -157,8 +157,8 @@ fn fast_clock_does_not_flood_grant_requests() {
         let halves = [serial, serial + 1].map(|serial| half(&world, serial, banks_time, at + 1));
         let totals: Vec<(u16, u64)> =
             (1..serial + 2).map(|it| (it, if it < serial { HALF } else { 0 })).collect();
-        let told = checkpoint_up_to(&world, number, (at, id), &totals);
-        world.publish(2, [&halves[..], &[told]].concat());
+        let checkpoint = checkpoint_up_to(&world, number, (at, id), &totals);
+        world.publish(2, [&halves[..], &[checkpoint]].concat());
         world.meet(0, 2, 60);
     }
     assert_eq!(grant_requests(&world).len(), 1);
@@ -176,8 +176,9 @@ fn closed_limit_is_not_renewed() {
     world.meet(0, 2, 60);
     let next = half(&world, 3, world.now(), 1);
     assert!(matches!(world.command(0, Command::Close(ask::Close)), Answer::Close(Ok(_))));
-    let told = checkpoint_up_to(&world, 1, last_entry(&world), &[(1, HALF), (2, HALF), (3, 0)]);
-    world.publish(2, vec![next, told]);
+    let checkpoint =
+        checkpoint_up_to(&world, 1, last_entry(&world), &[(1, HALF), (2, HALF), (3, 0)]);
+    world.publish(2, vec![next, checkpoint]);
     for _ in 0..3 {
         world.meet(0, 2, 60);
         world.pass(u64::from(13 * HOUR));
@@ -185,9 +186,9 @@ fn closed_limit_is_not_renewed() {
     assert_eq!(grant_requests(&world).len(), 1);
     // Renewal resumes once the bank sets a limit again.
     let next = [4, 5].map(|serial| half(&world, serial, world.now(), 2));
-    let told = [(1, HALF), (2, HALF), (3, 0), (4, 0), (5, 0)];
-    let told = checkpoint_up_to(&world, 2, last_entry(&world), &told);
-    world.publish(2, [&next[..], &[told]].concat());
+    let totals = [(1, HALF), (2, HALF), (3, 0), (4, 0), (5, 0)];
+    let checkpoint = checkpoint_up_to(&world, 2, last_entry(&world), &totals);
+    world.publish(2, [&next[..], &[checkpoint]].concat());
     world.meet(0, 2, 60);
     world.pass(u64::from(13 * HOUR));
     world.meet(0, 2, 60);
@@ -287,8 +288,8 @@ fn settled_underpayment_leaves_request_open() {
     let less = world.pay(0, &PaymentRequest { amount: Some(amount(1)), ..request.clone() });
     let entry = world.devices[0].store.item(&Key::entry(author(PHONE), less)).unwrap();
     let named = [(0, less, Outcome::Settled)];
-    let told = world.bank.checkpoint_with(author(PHONE), 1, Some((0, less)), &named, |_| {});
-    world.publish(1, vec![told]);
+    let checkpoint = world.bank.checkpoint_with(author(PHONE), 1, Some((0, less)), &named, |_| {});
+    world.publish(1, vec![checkpoint]);
     world.publish(1, vec![entry]);
     assert_eq!(world.word(1, &less), "settled");
     let whole = world.pay(other, &request);

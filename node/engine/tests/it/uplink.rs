@@ -66,7 +66,7 @@ fn carrier_uploads_payments_and_returns_outcomes() {
     let (mut world, [gateway, carrier, shop], payments) = market();
     assert_eq!(demand(&world, carrier), Some(UplinkDemand::Others));
     world.call_bank(carrier, gateway);
-    assert_eq!(world.told(gateway), payments.iter().copied().collect());
+    assert_eq!(world.reported_to_bank(gateway), payments.iter().copied().collect());
     assert_eq!(demand(&world, carrier), None);
 
     // The bank decides after the link has closed, so the carrier must connect again.
@@ -129,7 +129,7 @@ fn payment_lost_by_bank_is_uploaded_again() {
     });
     world.publish(restored, [world.records(CARRIER, 1_000), vec![lacking]].concat());
     world.call_bank(payer, restored);
-    assert_eq!(world.told(restored), [id].into());
+    assert_eq!(world.reported_to_bank(restored), [id].into());
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn payee_resubmits_once_per_bank_restore() {
             false => world.meet(shop, restored, 60),
         }
         world.crash(shop);
-        world.told(restored).len()
+        world.reported_to_bank(restored).len()
     };
     assert_eq!(submitted_after(None, true), 0);
     assert_eq!(submitted_after(Some(1), false), 0);
@@ -169,7 +169,7 @@ fn large_backlog_uploads_over_several_sessions() {
     };
     world.publish(relay, (0..COUNT).map(payment).collect());
     world.call_bank(relay, gateway);
-    assert_eq!(world.told(gateway).len(), COUNT as usize);
+    assert_eq!(world.reported_to_bank(gateway).len(), COUNT as usize);
 }
 
 #[test]
@@ -183,7 +183,7 @@ fn already_uploaded_entries_do_not_consume_payer_quota() {
     world.publish(carrier, [world.records(3, 1_000), entries].concat());
     set_budget(&mut world, carrier, Some(700_000));
     world.call_bank(carrier, gateway);
-    assert!(world.told(gateway).contains(&ids[7]));
+    assert!(world.reported_to_bank(gateway).contains(&ids[7]));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn data_budget_defers_third_party_payments() {
     for _ in PAYERS {
         world.call_bank(carrier, gateway);
     }
-    let (carried, status) = (world.told(gateway).len(), world.mesh_status(carrier));
+    let (carried, status) = (world.reported_to_bank(gateway).len(), world.mesh_status(carrier));
     assert!((1..payments.len()).contains(&carried), "{carried}");
     assert!((BUDGET / 2..=BUDGET).contains(&status.carried_bytes), "{status:?}");
     assert!(status.payers_waiting > 0 && status.limits_reached[0].0 == "carry_budget");
@@ -206,7 +206,7 @@ fn data_budget_defers_third_party_payments() {
     world.pass(86_400);
     assert_eq!(demand(&world, carrier), Some(UplinkDemand::Others));
     world.call_bank(carrier, gateway);
-    assert!(world.told(gateway).len() > carried);
+    assert!(world.reported_to_bank(gateway).len() > carried);
 }
 
 #[test]
@@ -220,12 +220,12 @@ fn wifi_only_still_sends_own_payments() {
     let own = [world.pay_at_stall(carrier, shop, 50), world.pay_at_stall(payer, carrier, 60)];
     assert_eq!(demand(&world, carrier), Some(UplinkDemand::Own));
     world.call_bank(carrier, gateway);
-    assert_eq!(world.told(gateway), own.into());
+    assert_eq!(world.reported_to_bank(gateway), own.into());
     assert_eq!(world.mesh_status(carrier).carried_bytes, 0);
 
     set_budget(&mut world, carrier, None);
     world.call_bank(carrier, gateway);
-    assert_eq!(world.told(gateway).len(), payments.len() + own.len());
+    assert_eq!(world.reported_to_bank(gateway).len(), payments.len() + own.len());
 }
 
 #[test]
@@ -238,7 +238,7 @@ fn upload_works_across_releases() {
         }
         world.control(if is_gateway_earlier { gateway } else { carrier }, Control::EarlierRelease);
         world.call_bank(carrier, gateway);
-        assert_eq!(world.told(gateway), payments.into_iter().collect());
+        assert_eq!(world.reported_to_bank(gateway), payments.into_iter().collect());
     }
 }
 

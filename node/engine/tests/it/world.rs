@@ -523,7 +523,7 @@ impl World {
     }
 
     /// Returns the ids of the entries that a gateway has reported to its bank.
-    pub fn told(&self, gateway: usize) -> BTreeSet<Hash> {
+    pub fn reported_to_bank(&self, gateway: usize) -> BTreeSet<Hash> {
         let network = self.bank.id();
         let arrived = self.devices[gateway].events.iter().filter_map(|event| match event {
             Event::ItemNew { key: Key::Entry(_, id) } => Some(*id),

@@ -201,12 +201,8 @@ mod tests {
     #[test]
     fn whatever_rules_are_accepted_come_to_rest() {
         let names = ["a", "b", "c", "d"];
-        // A fixed seed makes the pseudo-random rules reproducible.
-        let mut state = 7_u64;
-        let mut next = |below: u64| {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            (state >> 33) % below
-        };
+        let mut rng = hundi_seeded::SeededRng::new(7);
+        let mut next = |bound| rng.below(bound);
         let mut accepted = 0;
         for _ in 0..2_000 {
             let mut rules: Vec<Rule> = Vec::new();
