@@ -30,9 +30,9 @@ pub struct BankReceipt {
     pub version: u8,
     /// The bank of both parties.
     pub bank: BankNumber,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch (bulletin number) at signing.
+    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
     /// The payment's ID in the payee's history.
     pub payment: [u8; 16],
@@ -42,9 +42,9 @@ pub struct BankReceipt {
     pub amount: Amount,
     /// Posting time by the bank's clock, in Unix seconds.
     pub time: u32,
-    /// The single-use request that was paid, if any.
+    /// The id of the single-use payment request that was paid, if any.
     pub request: Option<RequestId>,
-    /// The devices that may accept the receipt.
+    /// Hashes that identify the payee devices that may accept the receipt.
     pub devices: List<DeviceTag, DEVICES_MAX>,
     /// The payer's name; may be empty.
     pub payer: Text<NAME_BYTES_MAX>,
@@ -78,13 +78,13 @@ impl BankRecord for BankReceipt {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum ReceiptError {
-    /// The text holds no complete code.
+    /// The text contains no complete receipt code.
     #[error("this is not a complete receipt code: scan or copy it again")]
     Unreadable,
     /// The signature is not the bank's.
     #[error("your bank has not signed this receipt: do not accept it as payment")]
     Forged,
-    /// The receipt does not name this device.
+    /// The receipt does not list this device as a payee.
     #[error("this receipt is for another shop or till: ask for the receipt of this purchase")]
     OtherPayee,
 }
@@ -96,8 +96,9 @@ pub fn device_tag(network: &NetworkId, payment: &[u8; 16], device: &PublicKey) -
     core::array::from_fn(|at| hash.0[at])
 }
 
-/// Encodes a receipt in the QR alphanumeric set. With its `certificate`, a payee that has been
-/// offline since before a key rotation can verify it too.
+/// Encodes a receipt as text in the QR alphanumeric character set. Including the bank's signing
+/// `certificate` lets a payee verify the receipt even if it has been offline since before a key
+/// rotation.
 pub fn encode(receipt: &Signed<BankReceipt>, certificate: Option<&Signed<Certificate>>) -> String {
     let mut code = String::from(PREFIX) + &BASE32_NOPAD.encode(&receipt.encode());
     if let Some(certificate) = certificate {

@@ -1,5 +1,5 @@
-//! Entry body plaintexts, one type per kind of entry. Once sealed, a body is readable only by the
-//! home bank and the payee.
+//! Plaintext bodies of log entries, one type per kind of entry. Once encrypted, a body is readable
+//! only by the payer's bank and the payee.
 
 use crate::codec::{self, DecodeError, Text};
 use crate::id::{AuthorId, Hash, RequestId, Serial};
@@ -31,7 +31,8 @@ pub struct Payment {
     pub category: u8,
     /// Location of the payment, if the payer chose to share it.
     pub place: Option<Place>,
-    /// The id of the group whose bill this pays, or an encoded [`Part`] of a split payment.
+    /// The id of the bill-sharing group whose bill this entry pays, or an encoded [`Part`] if the
+    /// entry is one part of a larger payment.
     pub group: Option<[u8; 8]>,
 }
 

@@ -78,7 +78,8 @@ impl fmt::Display for BankNumber {
     }
 }
 
-/// The serial number of a grant, counted per author. Serial 0 is the enrolment grant.
+/// The serial number of a grant, counted per author. Number 0 is the enrolment grant, which only
+/// certifies the author's key.
 #[derive(
     Clone,
     Copy,
@@ -112,7 +113,7 @@ impl fmt::Display for Serial {
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize,
 )]
 pub struct AuthorId {
-    /// The home bank, which alone settles this author's entries.
+    /// The bank that enrolled the device, and that alone settles its log entries.
     pub bank: BankNumber,
     /// The key that signs the log.
     pub key: PublicKey,

@@ -3,8 +3,8 @@
 //!
 //! Compile-time assertions at the end of the file check the relations between them.
 
-/// Maximum size of an item (a record with its tag byte), in bytes. The largest record is a
-/// checkpoint with a full list of outcomes.
+/// Maximum size of an item (a record with its type tag), in bytes. The largest record is a bank
+/// checkpoint with a full list of payment outcomes.
 pub const ITEM_BYTES_MAX: usize = 16 * 1024;
 
 /// Maximum size of an encrypted entry body, in bytes. A payment body takes 127 bytes with a 16-byte
@@ -20,33 +20,36 @@ pub const NAME_BYTES_MAX: usize = 64;
 /// Maximum number of partial refunds of one payment. Every lookup of the payment reads them all.
 pub const REFUNDS_PER_PAYMENT_MAX: usize = 16;
 
-/// Maximum number of entries into which one payment is split. Spending a whole offline limit takes
-/// three, because each unsettled entry lowers the amount that payees accept in the next.
+/// Maximum number of log entries into which one payment is split. Spending a device's whole offline
+/// allowance takes three, because each unsettled entry lowers the amount that payees accept in the
+/// next.
 pub const PAYMENT_PARTS_MAX: usize = 4;
 
 /// Maximum number of banks in a network definition.
 pub const BANKS_MAX: usize = 1024;
 
-/// Maximum number of earlier certificates that one certificate can restrict. A bank rotates its
+/// Maximum number of earlier bank certificates that one certificate can revoke. A bank rotates its
 /// keys a few times a year.
 pub const HONOURS_MAX: usize = 64;
 
-/// Number of certificates retained per bank, newest first. Records signed under older ones are no
-/// longer live.
+/// Number of signing-key certificates retained per bank, newest first. Records signed under older
+/// ones are no longer valid.
 pub const CERTIFICATES_PER_BANK_MAX: usize = 16;
 
-/// Maximum number of spending grants that a bank keeps active, or not used up, for one author. A
-/// checkpoint must state the balance of each.
+/// Maximum number of spending grants that a bank keeps active, or not used up, for one author. The
+/// bank's checkpoint (settlement statement) must list the balance of each.
 pub const GRANTS_PER_AUTHOR_MAX: usize = 16;
 
-/// Number of spending grants that a replica retains per author, highest serials first.
+/// Number of spending grants that a replica retains per author, highest serial numbers first.
 ///
-/// An author that renews twice a day has about twenty grants within their claim period. A sync
-/// session can distinguish this many serials. Each grant takes up to 400 bytes.
+/// An author that renews twice a day has about twenty grants under which the bank still settles
+/// payments. A sync session can distinguish this many serial numbers. Each grant takes up to 400
+/// bytes.
 pub const GRANTS_HELD_MAX: usize = 64;
 
-/// Validity of an auto-renewing grant, in seconds. An offline limit is issued as two such grants
-/// (halves). A phone recognises them by this duration, and requests the next automatically.
+/// Validity of an auto-renewing grant, in seconds. A device's offline allowance is issued as two
+/// such grants (halves). A phone recognises them by this duration, and requests the next
+/// automatically.
 pub const HALF_SECONDS: u32 = 72 * 3_600;
 
 /// Longer validities, in days, that a bank may give auto-renewing grants in rarely connected areas.
@@ -54,34 +57,38 @@ pub const HALF_SECONDS: u32 = 72 * 3_600;
 /// grants. Earlier phone releases treat them as manual grants.
 pub const LONG_HALF_DAYS: core::ops::RangeInclusive<u8> = 4..=10;
 
-/// Age of the newer auto-renewing grant at which a phone requests the next, in seconds.
+/// Age, in seconds, that a phone's newest auto-renewing grant must reach before the phone requests
+/// the next.
 pub const HALF_AGE_SECONDS: u32 = 12 * 3_600;
 
-/// Replaces [`HALF_AGE_SECONDS`] for a phone that reaches its bank only through other devices. The
-/// older grant's remainder cannot be spent until they deliver the bank's response.
+/// Replaces [`HALF_AGE_SECONDS`] for a phone that reaches its bank only through other devices.
+/// After a renewal request, the rest of the older grant cannot be spent until the bank's response
+/// is relayed back.
 pub const HALF_AGE_AWAY_SECONDS: u32 = 24 * 3_600;
 
-/// Maximum number of entries that relays carry beyond an author's settled frontier (`carry_to` in
-/// `docs/protocol/protocol.md`). It bounds flooding by an enrolled author.
+/// Maximum number of an author's entries that relays forward beyond those that the bank has
+/// processed (`carry_to` in `docs/protocol/protocol.md`). It bounds flooding by an enrolled author.
 pub const CARRY_WINDOW: u32 = 64;
 
-/// Maximum number of entry outcomes (names) in one checkpoint.
+/// Maximum number of per-entry settlement outcomes in one bank checkpoint.
 ///
-/// A checkpoint lists the last 64 decided entries, those settled beyond the frontier (at most
-/// [`CARRY_WINDOW`]) and, until their claim period ends, all payments and all outcomes other than
-/// settled. At 21 bytes each, the record stays below [`ITEM_BYTES_MAX`]. While the list is full, a
-/// gateway neither raises the author's `carry_to` nor issues grants.
+/// A checkpoint lists the last 64 entries that the bank has processed, those settled out of order
+/// (at most [`CARRY_WINDOW`]) and, until their claim deadline, all payments and all outcomes other
+/// than settled. At 21 bytes each, the record stays below [`ITEM_BYTES_MAX`]. While the list is
+/// full, the bank neither raises the author's relay limit (`carry_to`) nor issues grants.
 pub const NAMES_MAX: usize = 512;
 
-/// Number of most recently decided entries whose outcomes a checkpoint always lists.
+/// Number of most recently processed entries whose settlement outcomes a bank checkpoint always
+/// lists.
 pub const NAMES_DECIDED: usize = 64;
 
 /// Number of conflicting headers per author and sequence number that relays need to carry. Two are
 /// enough to prove a double spend, and only the bank needs more.
 pub const BRANCHES_MAX: usize = 2;
 
-/// Maximum number of entries cached per author, on a best-effort basis for their payees. The cache
-/// takes entries that contradict another entry or a checkpoint, or whose author is out of scope.
+/// Maximum number of entries per author that a replica caches, best effort, for their payees. The
+/// cache takes entries that contradict another entry or a bank checkpoint, or whose author is
+/// outside the range that the replica stores.
 pub const CACHE_ENTRIES_PER_AUTHOR_MAX: usize = 16;
 
 /// Hard limit on one author's cached entries: [`CACHE_ENTRIES_PER_AUTHOR_MAX`], plus one for each
@@ -90,12 +97,13 @@ pub const CACHE_ENTRIES_PER_AUTHOR_MAX: usize = 16;
 #[doc(hidden)]
 pub const CACHED_ENTRIES_MAX: usize = CACHE_ENTRIES_PER_AUTHOR_MAX + 2 * CARRY_WINDOW as usize;
 
-/// Maximum number of out-of-scope authors whose records a partial replica caches in order to relay
-/// them. Each takes at most its grants and 16 entries, about 12 KB.
+/// Maximum number of authors outside a partial replica's range whose records it caches in order to
+/// relay them. Each takes at most its grants and 16 entries, about 12 KB.
 pub const OUTSIDE_AUTHORS_MAX: usize = 256;
 
-/// Number of out-of-scope slots that always remain for authors in good standing. Frozen authors and
-/// proven double spenders are never evicted, and their number has no limit.
+/// Number of the [`OUTSIDE_AUTHORS_MAX`] cache slots that always remain for authors in good
+/// standing. Frozen authors and proven double spenders are never evicted, so they could otherwise
+/// take every slot.
 #[doc(hidden)]
 pub const OUTSIDE_CARRIED_MIN: usize = 192;
 
@@ -106,7 +114,8 @@ pub const CACHE_RECEIPTS_PER_SIGNER_MAX: usize = 256;
 /// Maximum number of allowed payees, and of allowed categories, in a grant's policy.
 pub const POLICY_LIST_MAX: usize = 16;
 
-/// Maximum number of live grants in one checkpoint, including the enrolment grant.
+/// Maximum number of unexpired grants in one bank checkpoint: the spending grants plus the
+/// enrolment grant.
 pub const LIVE_SERIALS_MAX: usize = GRANTS_PER_AUTHOR_MAX + 1;
 
 /// Maximum number of payments in one interbank clearing. At 70 bytes each, the record stays below

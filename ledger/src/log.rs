@@ -18,7 +18,7 @@ pub enum DraftError {
     /// The key has signed an entry elsewhere, so this device must never sign with it again.
     #[error("this key was used elsewhere: enrol a new key")]
     Stopped,
-    /// The grant's serial is below one already used, or was closed.
+    /// The grant is closed, or the log has already used a grant with a higher serial number.
     #[error("grant {0} is closed; use a newer one")]
     Closed(Serial),
     /// The log's sequence numbers are exhausted.
@@ -52,7 +52,7 @@ impl Log {
         self.author
     }
 
-    /// Returns the claim of the last entry, or `None` if the log is empty.
+    /// Returns the position and spending totals of the last entry, or `None` if the log is empty.
     pub fn last(&self) -> Option<&Claim> {
         self.last.as_ref()
     }

@@ -7,8 +7,8 @@ use crate::record::entry::SignedHeader;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum number of supporting records in an offer: two certificates, the enrolment grant, the
-/// spending grant, the checkpoint and the bulletin, with room to spare.
+/// Maximum number of supporting records sent with a payment. A payee needs six: two bank
+/// certificates, the enrolment grant, the spending grant, the bank's checkpoint and its bulletin.
 pub const OFFER_ITEMS_MAX: usize = 8;
 /// Maximum size of an encoded offer, in bytes.
 pub const OFFER_BYTES_MAX: usize = 2 * ITEM_BYTES_MAX;
@@ -16,10 +16,11 @@ pub const OFFER_BYTES_MAX: usize = 2 * ITEM_BYTES_MAX;
 /// A payment entry bundled with the records that its payee needs to verify it offline.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Offer {
-    /// Encoded supporting items in dependency order: certificates, grants, checkpoint.
+    /// Encoded records that the payee needs for verification, in dependency order: bank
+    /// certificates, grants, the payer's checkpoint.
     pub records: List<List<u8, ITEM_BYTES_MAX>, OFFER_ITEMS_MAX>,
-    /// The preceding header in the payer's log. It is omitted if the entry is the first, or
-    /// directly follows the checkpoint's settled frontier.
+    /// The preceding header in the payer's log. It is omitted if the entry is the first, or if the
+    /// bank's checkpoint shows that all earlier entries are processed.
     pub previous: Option<SignedHeader>,
     /// The payment entry, encoded as an item.
     pub entry: List<u8, ITEM_BYTES_MAX>,

@@ -52,8 +52,8 @@ pub trait BankRecord: Record {
     fn bank(&self) -> BankNumber;
     /// Returns the number of the certificate for the signing key.
     fn certificate(&self) -> u16;
-    /// Returns the bank's epoch (bulletin number) at signing. A later certificate can revoke
-    /// records signed after a given epoch.
+    /// Returns the number of the bank's latest bulletin (periodic signed status) at signing. A
+    /// later certificate can revoke the records signed after a given number.
     fn epoch(&self) -> u32;
 }
 

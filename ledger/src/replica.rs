@@ -80,25 +80,28 @@ impl Shelf for BTreeMap<Key, Vec<u8>> {
 /// The result of applying an item to a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// The item is new, and was added to the replicated core. Forward it to peers.
+    /// The item is new, and was added to the state that all replicas share (the core). Forward it
+    /// to peers.
     Stored,
-    /// The item is new, and was added to the best-effort cache. Forward it after core items.
+    /// The item is new, and was added to the best-effort cache. Forward it to peers at a lower
+    /// priority than `Stored` items.
     Cached,
     /// The item is a duplicate, or is superseded by a stored record.
     Known,
-    /// Not stored: the bank has already decided the entry, so it needs no relaying.
+    /// Not stored: the bank has already settled or rejected the entry, so it needs no relaying.
     Decided,
-    /// Not stored: the replica has no effective grant for the item's author or serial. Fetch the
-    /// grant, then apply the item again.
+    /// Not stored: the replica lacks a valid grant for the item's author, or the grant that the
+    /// entry uses. Fetch the grant, then apply the item again.
     MissingGrant,
-    /// Not stored: the entry is beyond the author's relay window, or the author's cache is full.
+    /// Not stored: the entry's sequence number is above the limit that relays forward, or the
+    /// author's cache is full.
     BeyondWindow,
     /// Not stored: the entry violates its grant's limit or first sequence number.
     Refused,
 }
 
 impl Status {
-    /// Returns whether the item was added to the core or the cache.
+    /// Returns whether the item was newly stored or cached.
     pub fn is_new(self) -> bool {
         matches!(self, Status::Stored | Status::Cached)
     }
@@ -145,7 +148,8 @@ impl Applied {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Overflows {
-    /// Authors evicted at [`crate::limits::OUTSIDE_AUTHORS_MAX`].
+    /// Number of authors outside the replica's range that were evicted at
+    /// [`crate::limits::OUTSIDE_AUTHORS_MAX`].
     pub outside_authors: u64,
     /// Receipts dropped at [`crate::limits::CACHE_RECEIPTS_PER_SIGNER_MAX`].
     pub receipts: u64,
@@ -167,15 +171,16 @@ pub struct Overflows {
 pub struct Replica {
     trust: Trust,
     bulletins: BTreeMap<BankNumber, Verified<Signed<Bulletin>>>,
-    /// The range of authors whose core state this replica stores.
+    /// The range of authors whose records this replica stores in full.
     scope: Range,
-    /// Evictable out-of-scope authors, oldest first.
+    /// Cached authors outside the replica's range that may be evicted, oldest first.
     outside: VecDeque<AuthorId>,
-    /// Number of out-of-scope authors removed from `outside` because they must not be evicted.
+    /// Number of cached authors outside the replica's range that must not be evicted, and so are
+    /// not in `outside`.
     outside_stay: usize,
     /// Whether stored items are being reloaded, which suspends eviction.
     is_loading: bool,
-    /// Authors whose items are retained even if they are out of scope.
+    /// Authors whose records are retained even if they are outside the replica's range.
     kept: BTreeSet<AuthorId>,
     slots: Slots,
     /// Authors currently loaded in memory, in load order.
@@ -184,16 +189,18 @@ pub struct Replica {
     evidence: BTreeMap<AuthorId, Evidence>,
     alerts: Alerts,
     overflows: Overflows,
-    /// The ids of cached entries.
+    /// Per author, the ids of the log entries in the best-effort cache.
     cached: BTreeMap<AuthorId, Vec<Hash>>,
     receipts: BTreeMap<AuthorId, VecDeque<Hash>>,
     /// The number of ids in `cached` and `receipts`.
     cached_len: usize,
-    /// The ids of expired receipts, each with the bank time until which it is refused.
+    /// The ids of expired receipts, each with the time (by the bank's clock) until which the
+    /// replica refuses it.
     tombstones: BTreeMap<Hash, u32>,
-    /// Authors with an expired grant that await a refresh. `None` unless expiry runs in pages.
+    /// Authors whose expired grants have yet to be removed. `None` unless expiry is processed in
+    /// batches.
     lapsing: Option<Vec<AuthorId>>,
-    /// XOR of the digest elements of all village members.
+    /// XOR of the state hashes of all authors that have a spending grant or an unsettled entry.
     members: Hash,
     bank_elements: BTreeMap<BankNumber, Hash>,
     core: Accumulator,
@@ -201,21 +208,22 @@ pub struct Replica {
     core_len: usize,
     entries_len: usize,
     marks: DomainSeparators,
-    /// Authors whose summary has changed since [`Replica::take_summaries`] last returned it.
+    /// Authors whose restart snapshot has changed since [`Replica::take_summaries`] last returned
+    /// it.
     changed: BTreeSet<AuthorId>,
 }
 
 impl Replica {
-    /// Creates an empty full replica, which stores the core state of every author.
+    /// Creates an empty full replica, which stores the records of every author.
     pub fn new(network: Network) -> Self {
         Self::scoped(network, Range::ALL, BTreeSet::new())
     }
 
     /// Creates an empty partial replica for a device with little storage.
     ///
-    /// It stores the core state of the authors in `scope`, all certificates and bulletins, all
-    /// freezes and double-spend proofs, and the items of the authors in `kept`. It also caches a
-    /// bounded number of other authors.
+    /// It stores the records of the authors in `scope` or in `kept`, all bank certificates and
+    /// bulletins, and all freezes and double-spend proofs. It also caches a bounded number of other
+    /// authors.
     pub fn scoped(network: Network, scope: Range, kept: BTreeSet<AuthorId>) -> Self {
         Self {
             scope,
@@ -256,7 +264,8 @@ impl Replica {
         self.trust.network().id()
     }
 
-    /// Returns all known authors, ordered by [position](range::Positions).
+    /// Returns all known authors, ordered by their [position](range::Positions) in the hashed key
+    /// space.
     pub fn authors(&self) -> impl ExactSizeIterator<Item = &AuthorId> {
         self.slots.authors()
     }
@@ -271,7 +280,7 @@ impl Replica {
         self.slots.get(author).is_some_and(|slot| slot.element.is_some())
     }
 
-    /// Returns the newest bulletin held for `bank`.
+    /// Returns the newest stored bulletin (periodic signed status) of `bank`.
     pub fn bulletin(&self, bank: BankNumber) -> Option<&Verified<Signed<Bulletin>>> {
         self.bulletins.get(&bank)
     }
@@ -283,7 +292,8 @@ impl Replica {
         bulletin.map_or(0, |bulletin| bulletin.time)
     }
 
-    /// Returns the key and id of every cached item: entries first, then receipts.
+    /// Returns the key and id of everything in the best-effort cache: log entries first, then
+    /// receipts.
     pub fn cached(&self) -> impl Iterator<Item = (Key, Hash)> {
         let entries = self
             .cached
@@ -292,7 +302,7 @@ impl Replica {
         entries.chain(self.receipts().map(|(signer, id)| (Key::Receipt(*signer, *id), *id)))
     }
 
-    /// Returns the number of cached items.
+    /// Returns the number of log entries and receipts in the best-effort cache.
     pub fn cached_len(&self) -> usize {
         self.cached_len
     }
@@ -341,7 +351,8 @@ impl Replica {
             }
             VerifiedItem::Freeze(record) => {
                 let (author, item) = (record.author, Item::Freeze((*record).clone()));
-                // Ignore a revoked freeze, which could otherwise displace the bank's genuine one.
+                // Ignore a freeze signed by a revoked key, which could otherwise replace the bank's
+                // genuine freeze.
                 if self.is_certified(&author) && !is_honoured(&self.trust, &record) {
                     return Applied::only(Status::Known);
                 }
@@ -384,8 +395,9 @@ impl Replica {
         if displaced {
             changes.extend(self.drop_unverifiable(bank));
         }
-        // Adding or removing a certificate's epoch bounds can affect every author of the bank. A
-        // certificate that neither sets bounds nor displaces another affects none.
+        // A certificate that revokes earlier keys, or that evicts another certificate, can change
+        // which records are valid for every author of the bank. Any other certificate affects no
+        // author.
         if displaced || bounds {
             changes.extend(self.refresh_bank(bank, displaced, (&trust, bank_time), shelf));
         }
@@ -441,8 +453,8 @@ impl Replica {
         if known.holds(&claim) {
             return Applied::only(Status::Known);
         }
-        // Check every verified entry for a double spend, even one that the core will not admit. A
-        // resulting proof is applied as an item of its own.
+        // Check every verified entry for a double spend, even one that will not be stored. A
+        // resulting proof is applied as a separate record.
         let contradicted = known.contradicted_by(&claim).filter(|_| certified);
         let contradicted = contradicted.filter(|_| known.proof.is_none()).map(|held| held.id);
         let proof = contradicted
@@ -494,8 +506,8 @@ impl Replica {
         }
     }
 
-    /// Builds the result of inserting an author's record, and refreshes the author if it changed.
-    /// `outcome` is `None` if the author has no effective grant.
+    /// Builds the result of inserting a record about an author, and re-evaluates the author if it
+    /// changed. `outcome` is `None` if the author has no valid grant.
     fn finish_insert(
         &mut self,
         author: AuthorId,

@@ -31,7 +31,8 @@ const VIEW_TAG_CONTEXT: &str = "hundi v1 body view tag";
 
 const IV_BYTES: usize = 32;
 const WRAP_BYTES: usize = 1 + 32;
-/// Bytes that encryption for bank and payee adds to a body: the IV, view tag and wrapped key.
+/// Bytes that encryption for bank and payee adds to a body: the IV, a short tag by which the payee
+/// recognises the entry, and the wrapped key.
 pub const SEAL_OVERHEAD_BYTES: usize = IV_BYTES + WRAP_BYTES;
 
 /// An X25519 secret key, used only for encryption. It is zeroised on drop and never printed.
@@ -197,14 +198,14 @@ pub struct DecryptedBody {
     pub key: ContentKey,
 }
 
-/// Derives the content key of the entry with this `head` from the secret that its author shares
-/// with its home bank.
+/// Derives an entry's content key from its header bytes (`head`) and the secret that its author
+/// shares with its bank.
 pub fn content_key(network: &NetworkId, shared: &Shared, head: &[u8; HEAD_BYTES]) -> ContentKey {
     // `head` binds the key to the bank, author, entry kind and log position.
     ContentKey(derive(CONTENT_CONTEXT, network, &[&shared.0, head]))
 }
 
-/// Encrypts the body of the entry with this `head` under `key`.
+/// Encrypts an entry's body under `key`, binding it to the entry's header bytes (`head`).
 ///
 /// `payee` is the secret that the author shares with the payee, and is used to wrap `key` for the
 /// payee. Pass `None` for entry kinds that only the bank reads.
@@ -241,7 +242,8 @@ pub fn open(
     let mut text = ciphertext.to_vec();
     apply_stream(network, key, &iv, &mut text);
     let plaintext = Plaintext::decode(header.kind, &text);
-    // If decoding fails, the IV is checked without a payee, so a mismatch blames the key.
+    // If decoding fails, the IV is checked without a payee, so that a mismatch is reported as a
+    // wrong key.
     let payee = plaintext.as_ref().ok().and_then(Plaintext::payee);
     if payee.is_some() != wrap.is_some() && plaintext.is_ok() {
         return Err(OpenError::Malformed);
@@ -275,7 +277,8 @@ pub fn open_as_payee(
     open(network, header, body, &key)
 }
 
-/// An encrypted body's IV, view tag and wrapped key (if it has a payee), and ciphertext.
+/// The parts of an encrypted body: its IV, the payee's recognition tag and wrapped key (if it has a
+/// payee), and the ciphertext.
 type Parts<'a> = (Hash, Option<&'a [u8]>, &'a [u8]);
 
 fn split(kind: Kind, body: &[u8]) -> Result<Parts<'_>, OpenError> {

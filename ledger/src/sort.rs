@@ -26,7 +26,8 @@ fn sort_indirectly<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     swaps.into_iter().enumerate().for_each(|(a, b)| items.swap(a, b));
 }
 
-/// Returns, for each position in turn, the position to swap it with.
+/// Computes the swaps that sort `len` items: for each position in turn, the position to swap it
+/// with.
 fn sorting_swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     let mut sources: Vec<usize> = (0..len).collect();
     sources.sort_by(|a, b| compare(*a, *b));

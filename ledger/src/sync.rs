@@ -1,13 +1,13 @@
 //! Sync sessions: a sans-IO protocol that reconciles the replicated state (core) of two replicas.
 //!
-//! The initiator sends two salted digests. If they differ, the peers take turns. Coded symbols
-//! identify the differing authors (`symbols`, `streams`), have-vectors describe what each peer
-//! holds of them (`vector`, `have`), and the missing items follow, freezes and double-spend proofs
-//! first. Range comparison is the fallback when symbols fail (`range`). Cached items are offered
-//! after the core. If the peers share only part of the core (`terms`), live freezes and proofs are
-//! compared separately (`alerts`).
+//! The initiator sends two salted digests. If they differ, the peers take turns. Set-reconciliation
+//! symbols identify the differing authors (`symbols`, `streams`), per-author inventories
+//! (have-vectors) describe what each peer holds (`vector`, `have`), and the missing records follow,
+//! freezes and double-spend proofs first. Range comparison is the fallback when symbols fail to
+//! decode (`range`). Records in the best-effort cache are offered last. If the peers share only
+//! part of the core (`terms`), unexpired freezes and proofs are compared separately (`alerts`).
 //!
-//! No session state outlives a connection. After an interruption both peers keep the items
+//! No session state outlives a connection. After an interruption both peers keep the records
 //! received, so the next session has less to do. A session reports success only if the final
 //! digests match.
 //!
@@ -54,31 +54,34 @@ use vector::{AuthorInventory, Want};
 
 /// Maximum number of peer turns in one session. With full send windows, they carry over 256 MB.
 pub const TURNS_MAX: u32 = 1024;
-/// Maximum number of items sent in one turn. The rest wait for the next turn.
+/// Maximum number of records that one side sends before the peer's turn. The rest wait for the next
+/// turn.
 pub const ITEMS_PER_TURN_MAX: usize = 1024;
-/// Approximate item bytes sent in the first turn. The window doubles each turn, so that a brief
-/// connection serves both sides and a long one needs few turns.
+/// Approximate number of record bytes sent in a session's first turn. The window doubles each turn,
+/// so that a brief connection serves both sides and a long one needs few turns.
 const INITIAL_WINDOW_BYTES: usize = 16 * 1024;
-/// Approximate maximum of item bytes sent in one turn.
+/// Approximate maximum number of record bytes sent in one turn.
 const WINDOW_BYTES_MAX: usize = 256 * 1024;
-/// Maximum number of have-vectors in one turn.
+/// Maximum number of per-author inventories (have-vectors) sent in one turn.
 const VECTORS_PER_TURN_MAX: usize = 1024;
-/// Maximum number of differing authors queued in each direction.
+/// Maximum number of authors with differing state that are queued for transfer in each direction.
 const QUEUED_AUTHORS_MAX: usize = 2048;
-/// Send backlog, in authors, at which a session reports itself busy to pause new symbol streams.
+/// Send backlog, in authors, at which a session reports itself busy, so that the peer starts no new
+/// set-reconciliation streams.
 const BUSY_AUTHORS: usize = 512;
-/// Maximum number of non-item messages in one turn.
+/// Maximum number of control messages (those that carry no record) in one turn.
 const MESSAGES_PER_TURN_MAX: u32 = 512;
-/// Maximum number of coded symbols in one turn.
+/// Maximum number of set-reconciliation symbols in one turn.
 const SYMBOLS_PER_TURN_MAX: usize = 4096;
-/// Maximum number of sent freezes, proofs and their grants that are tracked to avoid resending.
+/// Maximum number of sent freezes, double-spend proofs and accompanying grants that a session
+/// tracks to avoid resending them.
 const EVIDENCE_SENT_MAX: usize = 1024;
 /// Maximum number of suspected double spenders tracked.
 const SUSPECTS_MAX: usize = 256;
-/// Maximum number of cached items offered in one session.
+/// Maximum number of cached entries and receipts offered to the peer in one session.
 pub const CACHE_OFFERS_MAX: usize = 1024;
-/// Maximum number of cached items remembered as offered on one link. With a larger cache, offers
-/// resume after the last remembered item and then wrap around.
+/// Maximum number of cached entries and receipts remembered as already offered on one link. With a
+/// larger cache, offers resume after the last remembered one and then wrap around.
 pub const CACHE_OFFERED_MAX: usize = 4096;
 
 /// Options and resource limits for a sync session.
@@ -87,21 +90,23 @@ pub struct Config {
     /// This device's own authors. Their entries are sent first, and do not count towards
     /// `others_items_max`.
     pub own: BTreeSet<AuthorId>,
-    /// Maximum number of other authors' entries and cached items to send. The default is 0.
+    /// Maximum number of other authors' entries and receipts to relay to the peer. The default is
+    /// 0.
     pub others_items_max: usize,
-    /// Whether to reconcile even if the opening digests are equal.
+    /// Whether to reconcile even if the peers' digests are equal at the start of the session.
     pub force: bool,
     /// Whether the initiator expects the replicas to differ, from an advertised digest or a change
-    /// since the last session. If so, it sends coded symbols with the opening.
+    /// since the last session. If so, it starts set reconciliation in its first turn.
     pub differs: bool,
-    /// Work budget: the total number of authors, cached items and symbols that the session may
-    /// examine, counting repeats. Any peer message can trigger a partial scan of the replica, and a
-    /// request for symbols can trigger a larger response.
+    /// Work budget: the total number of authors, cached records and set-reconciliation symbols that
+    /// the session may examine, counting repeats. Any peer message can trigger a partial scan of
+    /// the replica, and a request for symbols can trigger a larger response.
     pub looks_max: u64,
-    /// Maximum size of an outgoing non-item message, in bytes, capped at [`MESSAGE_BYTES_MAX`].
+    /// Maximum size of an outgoing control message (one that carries no record), in bytes, capped
+    /// at [`MESSAGE_BYTES_MAX`].
     pub message_bytes_max: usize,
-    /// Cached items that the peer already has or was sent on this link, as returned by the previous
-    /// session's [`Session::into_offered`].
+    /// Keys of the cached entries and receipts that the peer already has or was sent on this link,
+    /// as returned by the previous session's [`Session::into_offered`].
     pub offered: BTreeSet<Key>,
 }
 
@@ -145,10 +150,10 @@ pub enum SyncError {
     /// The peer exceeded [`TURNS_MAX`].
     #[error("the session takes more than {TURNS_MAX} turns")]
     TooManyTurns,
-    /// The peer sent too many non-item messages in one turn.
+    /// The peer sent too many control messages in one turn.
     #[error("a turn has more than {MESSAGES_PER_TURN_MAX} messages")]
     TooManyMessages,
-    /// The peer sent too many coded symbols in one turn.
+    /// The peer sent too many set-reconciliation symbols in one turn.
     #[error("a turn has more than {SYMBOLS_PER_TURN_MAX} symbols")]
     TooManySymbols,
     /// The session exceeded its work budget, [`Config::looks_max`].
@@ -163,7 +168,8 @@ pub enum SyncError {
 enum Stage {
     /// The responder is waiting for the opening message.
     Waiting,
-    /// The responder has the opening, and is waiting for the initiator's first turn to end.
+    /// The responder has received the opening message, and is waiting for the initiator's first
+    /// turn to end.
     Opened {
         force: bool,
         values: SaltedDigests,
@@ -178,9 +184,9 @@ enum Stage {
 enum Work {
     /// Send all of the author's items.
     All(AuthorId),
-    /// Send the items that the peer's have-vector lacks.
+    /// Send the author's records that are missing from the peer's inventory.
     Lacking(AuthorId, AuthorInventory),
-    /// Send only the core entries that the peer's have-vector lacks.
+    /// Send only the log entries that are missing from the peer's inventory.
     Entries(AuthorId, AuthorInventory),
     /// Send the items that the peer requested.
     Wanted(Want, SentVector),
@@ -196,7 +202,8 @@ pub struct Session {
     keys: Keys,
     config: Config,
     terms: Terms,
-    /// Whether the replica or the terms restrict this side's core.
+    /// Whether this side reconciles only a range of authors, because its replica is partial or the
+    /// session options restrict it.
     is_scoped: bool,
     peer_flags: u8,
     initiator: bool,
@@ -209,7 +216,7 @@ pub struct Session {
     /// The range of authors that the peer reconciles.
     peer_scope: Range,
     scope_sent: bool,
-    /// Whether the peer has sent coded symbols for the core.
+    /// Whether the peer has sent set-reconciliation symbols for the authors' state.
     core_symbols_received: bool,
     peer_busy: bool,
     /// Whether any item has been sent or received.
@@ -220,17 +227,18 @@ pub struct Session {
     sender: Sender,
     receiver: Receiver,
     sketched: bool,
-    /// Lowest position at which the peer's next range in this turn may start. Ranges must ascend
-    /// without overlapping.
+    /// Lowest key-space position at which the peer's next range in this turn may start. Ranges must
+    /// ascend without overlapping.
     ranges_from: Option<u64>,
-    /// Ranges queued for comparison by sums.
+    /// Ranges of authors that are queued for comparison by their hash sums.
     ranges: BTreeSet<Range>,
-    /// Have-vectors to send: the range in which the peer can find the author, its tag, and its id
-    /// if known locally.
+    /// Authors whose inventories are to be sent, each as the key range in which the peer can find
+    /// it, its short id, and its full id if known locally.
     pending_vectors: VecDeque<(Range, u64, Option<AuthorId>)>,
-    /// Have-vectors sent in the last turn, in order. The peer's requests refer to them by index.
+    /// The per-author inventories sent in the last turn, in order. The peer's requests refer to
+    /// them by index.
     sent_vectors: Vec<Option<SentVector>>,
-    /// Number of have-vectors received in this turn.
+    /// Number of per-author inventories (have-vectors) received in this turn.
     vectors_received: u16,
     wants: Vec<Want>,
     work: VecDeque<Work>,
@@ -247,10 +255,12 @@ pub struct Session {
     head_ask: Vec<u64>,
     cache_ask: Vec<u64>,
     offers: Option<Offers>,
-    /// The authors and cached items to offer, if the caller has set them with `offer_only`.
+    /// The authors and cached records to offer to the peer, if the caller has selected them with
+    /// `offer_only`.
     chosen: Option<OfferSelection>,
     alerts: PendingAlerts,
-    /// Whether the peers' heads (bank records, freezes and proofs) were found to differ.
+    /// Whether the peers' high-priority state (bank records, freezes and double-spend proofs) was
+    /// found to differ.
     has_head_differed: bool,
     is_head_abandoned: bool,
     has_deferred_authors: bool,
@@ -271,7 +281,8 @@ impl Session {
         Self::open_with(initiator, handshake_hash, replica, shelf, config, Terms::default())
     }
 
-    /// Like [`Session::open`], but with [`Terms`] such as a narrower scope or a filter.
+    /// Like [`Session::open`], but with [`Terms`] that can, for example, narrow the range of
+    /// authors or hide authors from the peer.
     pub fn open_with(
         initiator: bool,
         handshake_hash: &[u8; 32],
@@ -335,8 +346,8 @@ impl Session {
         self.stage == Stage::Done
     }
 
-    /// Returns whether the initiator is still waiting for a reply to its opening. Items that arrive
-    /// until then may have been in flight before the session started.
+    /// Returns whether the initiator is still waiting for a reply to its opening message. Records
+    /// that arrive until then may have been in flight before the session started.
     pub fn is_unanswered(&self) -> bool {
         self.initiator && self.turns == 0 && self.messages == 0
     }
@@ -366,19 +377,21 @@ impl Session {
         outs
     }
 
-    /// Returns the range of authors that both sides reconcile, or `None` if their scopes are
+    /// Returns the range of authors that both sides reconcile, or `None` if their ranges are
     /// disjoint.
     pub fn whole(&self, replica: &Replica) -> Option<Range> {
         self.scope(replica).and(&self.peer_scope)
     }
 
     fn begin_core(&mut self, range: Range) {
-        // A 64-bit range holds one author, so a single symbol reveals any difference.
+        // A range with a 64-bit prefix holds one author, so a single set-reconciliation symbol
+        // reveals any difference.
         self.sender
             .begin(Stream::Core(range), if range.bits() == 64 { 1 } else { INITIAL_CORE_SYMBOLS });
     }
 
-    /// Returns the head digest for an opening message with these flags.
+    /// Returns the digest of the bank records, freezes and double-spend proofs, for an opening
+    /// message with these flags.
     fn head_digest(&self, replica: &Replica, flags: u8) -> [u8; 2] {
         truncate_digest(&match flags & FLAG_ALERTS {
             0 => replica.head_fingerprint(&self.keys.initiator),
@@ -386,17 +399,18 @@ impl Session {
         })
     }
 
-    /// Returns whether both sides reconcile their entire cores, so that fingerprints are
-    /// comparable.
+    /// Returns whether both sides reconcile the same authors and all that they store, so that
+    /// whole-replica fingerprints are comparable.
     fn is_comparable(&self, replica: &Replica) -> bool {
         replica.scope() == self.peer_scope
             && self.scope(replica) == self.peer_scope
             && self.head_mode() != HeadMode::Alerts
     }
 
-    /// Returns the salted digest of the local core, under the initiator's or the responder's key.
-    /// If scopes differ, it covers only their intersection. With alert sync, it also covers the
-    /// banks and the live alerts.
+    /// Returns the salted digest of the local replicated state, under the initiator's or the
+    /// responder's key. If the peers store different ranges of authors, it covers only the
+    /// intersection. If freezes and double-spend proofs are synced separately, it also covers the
+    /// unexpired ones and the bank records.
     fn core_digest<const N: usize>(&self, replica: &Replica, initiator: bool) -> [u8; N] {
         let key = if initiator { &self.keys.initiator } else { &self.keys.responder };
         if self.is_comparable(replica) {
@@ -413,7 +427,7 @@ impl Session {
         core::array::from_fn(|at| hash.as_bytes()[at])
     }
 
-    /// Returns whether the peer's salted digest matches the local core.
+    /// Returns whether the peer's salted digest matches the local replicated state.
     fn digest_matches<const N: usize>(&self, replica: &Replica, theirs: [u8; N]) -> bool {
         theirs == self.core_digest(replica, !self.initiator)
     }
@@ -438,7 +452,8 @@ impl Session {
         handled
     }
 
-    /// Builds the responder's reply to the opening, once the initiator's first turn has ended.
+    /// Builds the responder's reply to the opening message, once the initiator's first turn has
+    /// ended.
     fn answer_opening(
         &mut self,
         force: bool,
@@ -547,7 +562,8 @@ impl Session {
         });
     }
 
-    /// Falls back to range sums or bank inventories for a symbol stream that did not decode.
+    /// Falls back to comparing range hashes or bank inventories when a set-reconciliation stream
+    /// fails to decode.
     fn fall_back(&mut self, stream: Stream, replica: &Replica) {
         if let Stream::Core(range) = stream {
             return self.queue_range(range);
@@ -582,7 +598,8 @@ impl Session {
         self.work.len() >= BUSY_AUTHORS
     }
 
-    /// Returns whether the cache has been offered and nothing is left to send.
+    /// Returns whether the cached records have been offered to the peer and nothing is left to
+    /// send.
     fn is_idle(&self) -> bool {
         self.offers.is_some() && self.is_idle_except_cache()
     }

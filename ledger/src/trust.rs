@@ -160,7 +160,8 @@ impl Trust {
         Ok(record.verify(&certificate.key, with)?)
     }
 
-    /// Verifies a bulletin, and checks that its time is within the bound for its epoch.
+    /// Verifies a bank's bulletin (periodic signed status), and checks that its time is not later
+    /// than its number allows.
     ///
     /// # Errors
     /// Returns [`VerifyError::Rule`] if the time is too late, and otherwise the same errors as
@@ -214,7 +215,7 @@ impl Trust {
     }
 
     /// Returns whether a verified record is still in effect. A later certificate revokes it by
-    /// limiting its signing certificate to an earlier epoch.
+    /// ending the signing key's validity before the record's epoch (bank bulletin number).
     pub fn honours<T: BankRecord>(&self, record: &T) -> bool {
         self.of(record.bank()).all(|later| {
             let bound =

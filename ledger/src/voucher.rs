@@ -23,8 +23,8 @@ use thiserror::Error;
 pub const PREFIX: &str = "VOUCHER:";
 /// Maximum time by which a shop's clock may lag a timestamp signed by its bank, in seconds.
 pub const CLOCK_BEHIND_SECONDS_MAX: u32 = 15 * 60;
-/// Time for which claims and answers are stored and relayed after their voucher expires, in
-/// seconds.
+/// Time for which redemption claims and the bank's responses are stored and relayed after their
+/// voucher expires, in seconds.
 pub const KEPT_SECONDS: u32 = 14 * 24 * 3_600;
 
 const VOUCHER_BYTES: usize = 69 + SIGNATURE_BYTES;
@@ -57,9 +57,9 @@ pub struct Voucher {
     pub network: [u8; 4],
     /// The issuing bank, which pays the voucher.
     pub bank: BankNumber,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch (bulletin number) at signing.
+    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
     /// The voucher's batch and position.
     pub number: Number,
@@ -86,7 +86,7 @@ pub enum Outcome {
     Again,
     /// Not paid: another payee redeemed the voucher first.
     Taken,
-    /// The same account had already redeemed the voucher by another route.
+    /// Not paid again: the same account had already redeemed the voucher by another route.
     Had,
     /// Not paid: the claim arrived after the voucher expired.
     Late,
@@ -111,16 +111,17 @@ impl Outcome {
     }
 }
 
-/// The bank's response to a voucher claim. It is signed, so that a courier cannot fake a payment.
+/// The bank's response to a voucher claim. It is signed, so that a device that relays it cannot
+/// fake a payment.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answer {
     /// Record format version, always [`VERSION`].
     pub version: u8,
     /// The bank that issued the voucher.
     pub bank: BankNumber,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch (bulletin number) at signing.
+    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
     /// The voucher that was claimed.
     pub number: Number,
@@ -370,8 +371,8 @@ impl Code {
         }
     }
 
-    /// Returns the voucher number, expiry, shop and outcome (if decided) of a claim or answer.
-    /// Returns `None` for a voucher that has not been endorsed.
+    /// Returns the voucher number, expiry, shop and outcome (if any) of a redemption claim or the
+    /// bank's response. Returns `None` for a voucher that has not been endorsed.
     pub fn about(&self) -> Option<(Number, u32, AuthorId, Option<Outcome>)> {
         match self {
             Self::Claim(it) => Some((it.voucher.number, it.voucher.until, it.payee, None)),
@@ -521,7 +522,7 @@ mod tests {
     }
 
     #[test]
-    fn bound_voucher_pays_only_endorsed_shop() {
+    fn device_bound_voucher_pays_only_endorsed_shop() {
         let trust = trust("a");
         let (network, bound) = (trust.network().id(), voucher(&trust, Some(key(7).public())));
         let by =

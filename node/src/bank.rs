@@ -1,6 +1,6 @@
 //! The online half of a wallet on a laptop or in the Android app: links to the bank and to village
-//! boxes, and the wallet routes that need them. The rules are in `hundi-service`, shared with the
-//! web wallet; this module does their I/O.
+//! hubs (local relays), and the wallet routes that need them. The rules are in `hundi-service`,
+//! shared with the web wallet; this module does their I/O.
 
 mod client;
 mod data_plan;
@@ -40,8 +40,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// so only one poll in `SLOW_POLL` is sent.
 const FAST_POLLS: u64 = 300;
 const SLOW_POLL: u64 = 15;
-/// Interval, in seconds, between requests for the village that the bank has assigned to the
-/// account. An open wallet refreshes it more often anyway.
+/// Interval, in seconds, between requests for the village (local replication group) that the bank
+/// has assigned to the account. An open wallet refreshes it more often anyway.
 const VILLAGE_CHECK_S: u32 = 6 * 3_600;
 /// Maximum number of village hubs (boxes) connected at once; more than a wallet stores.
 const BOXES_MAX: usize = 16;
@@ -271,8 +271,8 @@ impl BankLink {
         let mut status = json!(phone);
         status["origin"] = json!(self.origin());
         status["carried"] = json!(carried);
-        // `trips` lists courier parcels. It is always empty here, because a mesh node relays
-        // payments through its replica.
+        // `trips` lists the bundles of payments that a web wallet carries from hubs to the bank. It
+        // is always empty here, because a mesh node relays payments through its replica.
         status["trips"] = json!([]);
         Ok(status)
     }
@@ -302,7 +302,7 @@ impl BankLink {
 }
 
 /// Background task: detects sleep and clock changes, polls for a pending enrolment confirmation,
-/// and keeps the daemon in the village assigned to the account.
+/// and keeps the daemon in the village (local replication group) assigned to the account.
 async fn poll(weak: Weak<BankLink>) {
     let (mut polls, mut village_checked) = (0_u64, None::<u32>);
     while let Some(link) = weak.upgrade() {

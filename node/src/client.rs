@@ -231,7 +231,7 @@ mod tests {
     use std::net::TcpListener;
 
     #[test]
-    fn patient_client_has_no_timeout() {
+    fn client_for_slow_requests_has_no_timeout() {
         let base = "http://127.0.0.1:9".to_owned();
         let client = Client {
             dir: PathBuf::new(),
@@ -261,7 +261,7 @@ mod tests {
 
     /// After a power cut, a web server or another device may have taken the daemon's port.
     #[test]
-    fn other_program_on_port_reports_unreachable() {
+    fn daemon_is_reported_unreachable_if_another_program_holds_port() {
         for head in ["200 OK\r\ncontent-type: text/html", "401 Unauthorized"] {
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();
             let base = format!("http://{}", listener.local_addr().unwrap());

@@ -77,7 +77,8 @@ pub fn paragraph(label: &str, text: &str) -> String {
     shown + "\n"
 }
 
-/// The `status` line about the mesh limits that a node has reached; empty if it has reached none.
+/// Formats the `status` command's line about the resource limits that a node has reached; empty if
+/// it has reached none.
 pub fn limits_reached(counts: &BTreeMap<String, u64>) -> String {
     if counts.is_empty() {
         return String::new();

@@ -157,7 +157,8 @@ pub struct Daemon {
     clock: Clock,
     is_box: bool,
     counters: Arc<driver::Counters>,
-    /// The node's village, and whether its owner chose it.
+    /// The node's village (local replication group), and whether its owner chose it rather than the
+    /// bank.
     village: Arc<Mutex<(Option<VillageName>, bool)>>,
     pub(crate) uplinks: Uplinks,
 }
@@ -292,7 +293,8 @@ impl Daemon {
         self.set_village(Some(name), true).await
     }
 
-    /// Joins the village assigned by the bank, unless the owner chose one.
+    /// Joins the village (local replication group) assigned by the bank, unless the owner chose
+    /// one.
     pub(crate) async fn follow_village(&self, name: Option<VillageName>) -> Result<(), Stopped> {
         self.set_village(name, false).await
     }
@@ -314,8 +316,8 @@ impl Daemon {
         self.village.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the status of the node's fraud alerts, and how often each engine and transport limit
-    /// has been hit.
+    /// Returns the status of the node's freezes and double-spend proofs, and how often each engine
+    /// and transport limit has been hit.
     ///
     /// # Errors
     /// Fails if the daemon has stopped.

@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn dangling_link_is_not_reported_as_uninitialised() {
+    fn dangling_symlink_is_not_reported_as_uninitialised_directory() {
         let dir = tempfile::tempdir().unwrap();
         let (link, file) = (dir.path().join("device"), dir.path().join("file"));
         std::os::unix::fs::symlink(dir.path().join("not mounted"), &link).unwrap();
@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn announce_api_rotates_token() {
+    fn publishing_api_address_rotates_bearer_token() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::create(&dir.path().join("device")).unwrap();
         assert!(matches!(home.find_api(), Err(HomeError::NotRunning(_))));

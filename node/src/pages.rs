@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// The wallet page's files. Every device serves them, and other phone pages build on them.
 pub static WALLET: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/page"));
 
-/// The screens for groups, served below `groups/`.
+/// The web assets for bill-splitting groups, served below `groups/`.
 pub static GROUPS: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/groups/page"));
 
 /// Returns a file of [`WALLET`] or [`GROUPS`], by its path below `/page/`.

@@ -1,4 +1,5 @@
-//! WebSocket listener through which browser wallets connect to a gateway or a village box.
+//! WebSocket listener through which browser wallets connect to a gateway or a village hub (a local
+//! relay).
 
 mod group_relay;
 mod vouchers;
@@ -99,7 +100,8 @@ fn frames(socket: &mut WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>>
     )
 }
 
-/// Serves one wallet's group relay requests, until one is malformed or a disk write fails.
+/// Serves one wallet's requests to sync its bill-splitting groups, until one is malformed or a disk
+/// write fails.
 async fn serve_group_relay(socket: &mut WebSocket, board: Arc<Mutex<ParcelStore>>) -> Option<()> {
     let mut frames = frames(socket);
     loop {

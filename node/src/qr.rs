@@ -7,7 +7,8 @@ use qrcode::{EcLevel, QrCode};
 use std::io::IsTerminal;
 use std::path::Path;
 
-/// Uses 256-colour indexes, because a terminal's named white is often grey.
+/// ANSI escape sequence for black on white. Uses 256-colour indexes, because a terminal's named
+/// white is often grey.
 const BLACK_ON_WHITE: &str = "\u{1b}[38;5;16;48;5;231m";
 const PLAIN: &str = "\u{1b}[0m";
 /// The assumed width of output that is piped or redirected.
@@ -87,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quiet_zone_shrinks_to_fit_terminal() {
+    fn qr_code_margin_shrinks_to_fit_terminal() {
         let dir = tempfile::tempdir().unwrap();
         // This code has 21 modules.
         for (columns, width) in [(80, 29), (28, 27), (25, 25)] {

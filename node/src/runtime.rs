@@ -2,9 +2,10 @@
 
 use tokio::runtime::{Builder, Runtime};
 
-/// Threads for blocking work: queries, files and password hashes. Further work queues. Each thread keeps its own heap, so
-/// tokio's default of 512 lets a burst of requests take hundreds of megabytes. This is still more than a gateway has database
-/// connections by default, so a few slow jobs do not hold up the rest.
+/// Maximum number of threads for blocking work: queries, files and password hashes. Further work
+/// queues. Each thread keeps its own heap, so tokio's default of 512 lets a burst of requests take
+/// hundreds of megabytes. This is still more than a gateway has database connections by default, so
+/// a few slow jobs do not hold up the rest.
 pub const BLOCKING_THREADS_MAX: usize = 24;
 
 /// Starts a multi-threaded runtime with a bounded blocking pool.

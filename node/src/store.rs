@@ -405,7 +405,7 @@ impl Store {
         Ok(())
     }
 
-    /// Closes the head segment and starts a new one.
+    /// Closes the segment file being appended to, and starts a new one.
     fn begin_segment(&self, writer: &mut Writer) -> Result<(), CommitError> {
         self.begin_segment_in(writer.head.header.format, writer)
     }

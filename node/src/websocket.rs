@@ -62,7 +62,7 @@ mod tests {
     const UPGRADE: &[u8] =
         b"GET / HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
         Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
-    /// Frames with a mask of zeros.
+    /// Header of a 125-byte ping frame, with an all-zero mask.
     const PING_OF_125: [u8; 6] = [0x89, 0xfd, 0, 0, 0, 0];
     const CLOSE: [u8; 6] = [0x88, 0x80, 0, 0, 0, 0];
 

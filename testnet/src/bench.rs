@@ -47,13 +47,13 @@ use std::time::Instant;
 /// A sync benchmark case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum Case {
-    /// Two nodes whose sets differ by a given number of authors.
+    /// Two nodes whose records differ for a given number of authors.
     Sets,
     /// Two villages synced by a phone that travels between them.
     Villages,
-    /// Many differing authors, synced over contacts limited to a few kilobytes each.
+    /// Many differing authors, synced in sessions limited to a few kilobytes each.
     Contacts,
-    /// Scaling from 0.01 to 10 times the author count, with one to many differing authors.
+    /// Sync cost as the total number of authors, and the number that differ, grow.
     Growth,
     /// Startup time, apply rate and memory of a device with a million entries on disk.
     Disk,

@@ -24,9 +24,11 @@ use std::time::Instant;
 const RESULT_PREFIX: &str = "HUNDI-BLE ";
 /// Exit status of `guest.sh` when a prerequisite is missing.
 const EXIT_MISSING_PREREQUISITE: i32 = 3;
-/// Base timeout for a guest run, in seconds. Generous because the machine is emulated.
+/// Base timeout for a run of the virtual machine, in seconds. Generous because the machine is
+/// emulated.
 const GUEST_TIMEOUT_S: u64 = 1_200;
-/// Additional timeout per timed payment, in seconds.
+/// Time added to the virtual machine's timeout for each payment whose latency is measured, in
+/// seconds.
 const PAYMENT_TIMEOUT_S: u64 = 40;
 
 /// Options for the Bluetooth tests.
@@ -107,8 +109,8 @@ impl std::fmt::Display for Machine {
     }
 }
 
-/// Boots the guest and collects the scenario results from its console. Saves the console log next
-/// to the payload.
+/// Boots the virtual machine and collects the scenario results from its console. Saves the console
+/// log next to the `payload` directory.
 fn run_guest(
     payload: &Path,
     machine: Machine,

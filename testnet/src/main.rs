@@ -31,7 +31,7 @@ use std::time::Duration;
 #[global_allocator]
 static ALLOCATOR: PeakAlloc = PeakAlloc;
 
-/// Default number of kills in a `chaos` run.
+/// Default number of process kills in a run of the `chaos` fault-injection command.
 const KILLS: u64 = 60;
 
 /// Run and test local networks of hundi devices and gateways.
@@ -70,7 +70,7 @@ enum Command {
     StoreWriter(StoreWriterArgs),
     /// Run the deterministic simulator with fault injection.
     Sim(SimArgs),
-    /// Simulate how long customers lack an offline limit.
+    /// Simulate how long customers go without an offline spending limit.
     ///
     /// Runs devices and a bank for three weeks of virtual time, and compares ways of reaching the
     /// bank.
@@ -128,7 +128,7 @@ struct RiskArgs {
     /// Random seed.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Write the scorecard training cases to this CSV file.
+    /// Write the training data for the risk scorecard to this CSV file.
     #[arg(long, value_name = "FILE")]
     cases: Option<PathBuf>,
 }
@@ -141,7 +141,7 @@ enum Bench {
     Village(VillageArgs),
     /// Measure propagation time and worst-case double-spend loss.
     Spread(SpreadArgs),
-    /// Measure settlement delay and availability with couriers.
+    /// Measure settlement delay and availability when phones carry a village's data to the bank.
     Couriers(bench::couriers::CouriersArgs),
     /// Measure settlement throughput against hardware limits.
     ///
@@ -151,7 +151,8 @@ enum Bench {
     Settle(SettleArgs),
     /// Measure payment throughput of the customer API.
     Counter(bench::customer_api::CounterArgs),
-    /// Compare payment throughput with another gateway, followers and a mirror.
+    /// Compare payment throughput with another gateway binary, event subscribers and a journal
+    /// mirror.
     Http(bench::http::HttpArgs),
     /// Compare gateway costs at 100,000 and 1,000,000 customers.
     ///
@@ -174,7 +175,7 @@ enum Bench {
 
 #[derive(Debug, Args)]
 struct SyncArgs {
-    /// Number of seeds per case (default: 100, or 3 with --quick).
+    /// Number of random seeds per benchmark case (default: 100, or 3 with --quick).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     seeds: Option<u64>,
     /// Number of authors that both sides share (default: 100,000, or 2,000 with --quick).
@@ -211,7 +212,7 @@ struct PowerCutArgs {
     /// Print exactly one JSON object on standard output instead of the table.
     #[arg(long)]
     json: bool,
-    /// Number of power cuts per store.
+    /// Number of simulated power cuts for each kind of store.
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     cuts: u64,
     /// Random seed for the timing of cuts.
@@ -232,7 +233,8 @@ struct StoreWriterArgs {
     /// Disable durable writes.
     #[arg(long)]
     without_barrier: bool,
-    /// Pause once the N-th batch is written to the segment (`segment=N`) or the index (`index=N`).
+    /// Pause once the N-th batch is written to the store's segment file (`segment=N`) or index
+    /// (`index=N`).
     #[arg(long)]
     hold: Option<Hold>,
 }
@@ -247,7 +249,8 @@ const GROUPS: &help::Groups = &[
 fn main() -> ExitCode {
     let matches = help::grouped(Arguments::command(), GROUPS).get_matches();
     let command = Arguments::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command;
-    // `Watched` installs its own signal handler; `SyncPeer` and `StoreWriter` need no clean-up.
+    // `Watched` commands install their own signal handler. `SyncPeer` and `StoreWriter` have
+    // nothing to clean up on an interrupt.
     if !matches!(command, Command::Watched(_) | Command::SyncPeer | Command::StoreWriter(_))
         && let Err(error) = listen_for_interrupts()
     {

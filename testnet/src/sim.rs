@@ -67,26 +67,28 @@ use world::World;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Invariant {
-    /// I1: once the network is quiet, all honest nodes hold the same replicated core set.
+    /// I1: once the network is idle, all honest nodes hold the same set of replicated records.
     Convergence,
     /// I2: a payment that an honest payee accepted from an honest payer settles.
     NoLoss,
-    /// I3: no spending grant pays out more than its limit plus the bank's guarantee.
+    /// I3: no spending grant pays out more than its limit plus the bank's guarantee to payees of a
+    /// double spend.
     Solvency,
-    /// I4: every transaction balances.
+    /// I4: the debits and credits of every journal transaction balance.
     Conservation,
     /// I5: a log entry settles at most once, and no node reports an outcome that its bank did not
     /// decide.
     ExactlyOnce,
     /// I6: two contradicting entry headers result in a double-spend proof on every node.
     Evidence,
-    /// I7: no honest party is accused, and no entry is sent before it is durable.
+    /// I7: no honest party is accused of double spending, and no log entry is sent before it is on
+    /// disk.
     NoFraming,
     /// I8: the storage that peers can make a node use is bounded.
     Bounded,
     /// Acknowledged data survives any crash.
     Durable,
-    /// The code under test keeps its contract with its driver.
+    /// The code under test obeys its API contract with the I/O driver that runs it.
     Contract,
     /// The loss rule for double spending holds: who is paid, from which funds and in which order,
     /// when reserves are released, and the maximum loss.
@@ -158,7 +160,8 @@ pub struct Cost {
     pub morning_ns: u64,
     /// The main phase, with payments, faults and adversaries.
     pub storm_ns: u64,
-    /// The final phases (recovery and claim expiry, if the scenario has them) and the audit.
+    /// The final phases (recovery from faults and expiry of claim deadlines, if the scenario has
+    /// them) and the audit.
     pub after_ns: u64,
 }
 
@@ -197,8 +200,8 @@ fn run_storm(world: &mut World) {
     }
 }
 
-/// Runs the recovery, bank visit and claim expiry phases if `scenario.heals` is set, then audits
-/// the run.
+/// Runs the final phases if `scenario.heals` is set: faults stop, phones sync with their banks, and
+/// claim deadlines expire. Then audits the run.
 fn run_final_phases(world: &mut World) -> Facts {
     let acts: [fn(&mut World); 3] = [World::run_calm, World::visit_banks, World::end_claims];
     for act in acts {

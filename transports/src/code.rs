@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn out_of_order_codes_deliver_messages_incrementally() {
+    fn out_of_order_qr_codes_deliver_messages_incrementally() {
         let codes = write(&messages()).unwrap();
         assert_eq!(codes.len(), 4);
         assert!(codes.iter().all(|code| code.len() <= CODE_CHARACTERS_MAX));
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn reader_switches_series_and_detects_damage() {
+    fn qr_reader_switches_series_and_detects_damage() {
         let (codes, others) = (write(&messages()).unwrap(), write(&[vec![9; 500]]).unwrap());
         let mut reader = Reader::default();
         reader.take(&codes[0]).unwrap();
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn oversized_series_is_not_written() {
+    fn message_needing_too_many_qr_codes_is_rejected() {
         assert_eq!(write(&[vec![1; 30_000]]), None);
     }
 }

@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn excess_items_continue_in_next_volume() {
+    fn items_over_file_size_limit_continue_in_next_file() {
         let count = FILE_BYTES_MAX / ITEM_BYTES_MAX + 1;
         let items: Vec<Vec<u8>> = (0..count).map(|at| vec![at as u8; ITEM_BYTES_MAX]).collect();
         assert_eq!(encode(items.iter().map(Vec::as_slice)), Err(EncodeError::FileTooLong));

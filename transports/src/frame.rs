@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn truncated_frame_is_not_at_boundary() {
+    fn stream_ending_mid_frame_is_reported_as_truncated() {
         let stream = encode(b"whole", 16).unwrap();
         for cut in 1..stream.len() {
             assert_eq!(decode_all(&stream[..cut], 16).unwrap(), (vec![], false), "cut at {cut}");

@@ -10,13 +10,13 @@
 /// length's range for the tag and headers of lower layers.
 pub const MESSAGE_BYTES_MAX: usize = 63 * 1024;
 
-/// Maximum size of a signal, in bytes: a message plus its kind byte.
+/// Maximum size of a frame's plaintext (a signal), in bytes: a message plus its kind byte.
 pub const SIGNAL_BYTES_MAX: usize = MESSAGE_BYTES_MAX + 1;
 
 /// Encryption overhead per record, in bytes: the ChaCha20-Poly1305 tag.
 pub const SEAL_BYTES: usize = 16;
 
-/// Maximum size of a frame body, in bytes: an encrypted signal.
+/// Maximum size of a frame body, in bytes: the largest plaintext plus its encryption overhead.
 pub const FRAME_BYTES_MAX: usize = SIGNAL_BYTES_MAX + SEAL_BYTES;
 
 /// Size of a frame's length prefix, in bytes.

@@ -28,8 +28,8 @@ impl fmt::Display for LinkId {
 pub struct HandshakeHash(pub [u8; 32]);
 
 impl fmt::Debug for HandshakeHash {
-    /// Prints only the first four bytes, which suffice to distinguish links. The full value is the
-    /// key from which short ids are derived.
+    /// Prints only the first four bytes, which suffice to distinguish links. The full value is
+    /// secret, because sync derives its hash keys from it.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [a, b, c, d, ..] = self.0;
         write!(formatter, "HandshakeHash({a:02x}{b:02x}{c:02x}{d:02x}…)")
@@ -55,16 +55,16 @@ pub enum CloseReason {
     /// This end closed the link.
     #[error("closed by this end")]
     ClosedHere,
-    /// The peer closed the link with a goodbye, after its last complete message.
+    /// The peer closed the link gracefully, after its last complete message.
     #[error("closed by the other end")]
     ClosedThere,
-    /// The connection broke without a goodbye. Any partial message is discarded.
+    /// The connection broke without a close message. Any partial message is discarded.
     #[error("cut")]
     Cut,
     /// The link timed out, because nothing was received or its handshake did not complete.
     #[error("idle timeout")]
     Silent,
-    /// The peer is no longer on the reach list, the allowlist of peer addresses.
+    /// The peer is no longer on the allowlist of peer addresses.
     #[error("not on the reach list")]
     NotReachable,
     /// A newer link between the same two peers replaced this one.

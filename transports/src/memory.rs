@@ -70,7 +70,7 @@ pub enum ConnectError {
     /// One of the nodes does not exist, or both are the same.
     #[error("no such pair of nodes")]
     NoSuchPair,
-    /// The nodes are in different places.
+    /// The nodes are in different simulated locations, and so out of radio range.
     #[error("out of reach")]
     OutOfReach,
 }
@@ -133,7 +133,7 @@ impl Network {
         }
     }
 
-    /// Adds a node in place 0.
+    /// Adds a node at location 0.
     pub fn add_node(&mut self) -> NodeId {
         let key = LinkKey::from_bytes(self.rng.bytes());
         self.nodes.push(Node { key, place: 0, events: VecDeque::new() });
@@ -373,8 +373,8 @@ impl Network {
             ReceiveEvent::Broken => {
                 self.send_goodbye(link, side, Farewell::Misbehaved);
                 self.close_end(link, side, CloseReason::Misbehaved);
-                // No goodbye can be sent before the channel is open, so also schedule a cut for the
-                // peer.
+                // No close message can be sent before the secure channel is open, so also schedule
+                // a broken connection for the peer.
                 let at = self.now + self.conditions.latency_max * 2;
                 self.schedule(at, ScheduledEvent::Severed { link, to: 1 - side });
             }

@@ -106,7 +106,7 @@ mod tests {
         }
 
         #[test]
-        fn returned_delay_enforces_rate(
+        fn waiting_for_returned_delay_keeps_within_rate_limit(
             per_second in 1_u64..1000,
             burst in 1_u64..1000,
             units in proptest::collection::vec(1_u64..3000, 1..50),

@@ -130,7 +130,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn signal_encoding_is_canonical(bytes in proptest::collection::vec(0_u8..6, 0..6)) {
+        fn frame_payload_encoding_is_canonical(bytes in proptest::collection::vec(0_u8..6, 0..6)) {
             if let Ok(signal) = decode(&bytes) {
                 prop_assert_eq!(signal.encode(), bytes);
             }
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn every_signal_round_trips() {
+    fn every_frame_payload_kind_round_trips() {
         let farewells = [Farewell::Closed, Farewell::Misbehaved];
         let mut signals: Vec<Signal> = farewells.map(Signal::Goodbye).to_vec();
         signals.push(Signal::KeepAlive);
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_signals_are_rejected() {
+    fn malformed_frame_payloads_are_rejected() {
         assert_eq!(decode(&[]), Err(DecodeError::Empty));
         assert_eq!(decode(&[MESSAGE]), Err(DecodeError::Empty));
         assert_eq!(decode(&[KEEP_ALIVE, 0]), Err(DecodeError::Unknown));

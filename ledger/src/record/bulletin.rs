@@ -1,5 +1,5 @@
-//! Bulletin records, which publish a bank's current time, a digest of all its freezes and its
-//! journal head.
+//! Bulletins: periodic signed records that publish a bank's current time, a digest of all its
+//! freezes and the latest hash of its journal.
 
 use super::certificate::ROLE_SETTLE;
 use super::network::Network;
@@ -9,30 +9,32 @@ use crate::id::{BankNumber, Hash, NetworkId, hash_in};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A bank's periodic signed statement of its time, its freezes and its journal head.
+/// A bank's periodic signed statement of its time, its freezes and the latest hash of its journal.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Bulletin {
     /// Record format version, always [`VERSION`].
     pub version: u8,
     /// The signing bank.
     pub bank: BankNumber,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
     /// The bulletin's number, which increases with each bulletin of the bank.
     pub epoch: u32,
-    /// Bank time, in Unix seconds. At most the network's `start` + `epoch` × `epoch_seconds`.
+    /// The bank's clock, in Unix seconds. It may not exceed the network's `start` + `epoch` ×
+    /// `epoch_seconds`.
     pub time: u32,
     /// Number of freezes that `freezes_digest` covers.
     pub freezes: u32,
-    /// [`freezes_digest`] of all freezes of this bank up to this epoch.
+    /// [`freezes_digest`] of all freezes that the bank had issued when it signed this bulletin.
     pub freezes_digest: Hash,
-    /// The hash of the bank's journal at this epoch.
+    /// The latest hash of the bank's hash-chained journal at signing.
     pub journal_head: Hash,
 }
 
 impl Bulletin {
-    /// Returns whether `time` is within the bound for this epoch. The bound limits how far one
-    /// false bulletin can advance bank time.
+    /// Returns whether `time` is at most the latest that the network allows for this bulletin
+    /// number. The bound limits how far one false bulletin can advance the clock used for
+    /// deadlines.
     pub fn keeps_time(&self, network: &Network) -> bool {
         let definition = network.definition();
         let allowed = u64::from(self.epoch) * u64::from(definition.epoch_seconds);

@@ -1,5 +1,5 @@
-//! Bank certificates. The offline root key certifies an online key and its roles, and sets the last
-//! valid epoch of earlier certificates.
+//! Bank certificates, with which a bank's offline root key authorises an online key for given
+//! roles. A certificate can also revoke what earlier keys signed after a given point.
 
 use super::{Record, VERSION, rule};
 use crate::codec::{DecodeError, List};
@@ -9,15 +9,18 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Role bit that lets a key sign grants and freezes.
 pub const ROLE_ISSUE: u8 = 1;
-/// Role bit that lets a key sign checkpoints, bulletins and clearings.
+/// Role bit that lets a key sign settlement records: checkpoints, bulletins and interbank
+/// clearings.
 pub const ROLE_SETTLE: u8 = 2;
 
-/// Revokes the records signed under an earlier certificate after a given epoch.
+/// Revokes the records signed under an earlier certificate after a given epoch (bank bulletin
+/// number).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct EpochBound {
     /// The number of the earlier certificate.
     pub certificate: u16,
-    /// The last epoch in which records signed under that certificate have effect.
+    /// The last epoch (bank bulletin number) whose records remain valid under the earlier
+    /// certificate.
     pub epoch_last: u32,
 }
 
@@ -34,7 +37,7 @@ pub struct Certificate {
     pub key: PublicKey,
     /// The key's roles: [`ROLE_ISSUE`], [`ROLE_SETTLE`] or both.
     pub roles: u8,
-    /// Last valid epochs of earlier certificates, by strictly ascending certificate number.
+    /// Revocation cut-offs for earlier certificates, by strictly ascending certificate number.
     pub honours: List<EpochBound, HONOURS_MAX>,
 }
 

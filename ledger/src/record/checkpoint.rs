@@ -23,7 +23,8 @@ pub enum Outcome {
     /// The payment was posted and then reversed, because the payee refused it, knew that the payer
     /// was frozen, or never enrolled.
     Returned = 2,
-    /// Rejected: no funds remain for it under the grant's limit or the double-spend loss rule.
+    /// Rejected: no funds remain for the payment, under the grant's limit or after other payees of
+    /// a double spend were paid.
     RejectedUncovered = 16,
     /// Rejected: it reached the bank after the grant's `claim_until`.
     RejectedLate = 17,
@@ -39,7 +40,8 @@ pub enum Outcome {
     RejectedKind = 22,
 }
 
-/// The last entry of an author's log that the bank has decided along with all its predecessors.
+/// The point up to which the bank has processed an author's log without gaps: the last entry that
+/// has an outcome along with all its predecessors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Frontier {
     /// The entry's sequence number.
@@ -48,18 +50,19 @@ pub struct Frontier {
     pub hash: Hash,
 }
 
-/// The spending totals of a grant that is still live.
+/// The spending totals of an unexpired grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct LiveGrant {
     /// The grant's serial number.
     pub serial: Serial,
-    /// The grant's `spent_total` at the frontier.
+    /// The running total spent under the grant, up to the last entry that the bank has processed
+    /// without gaps.
     pub total: Amount,
-    /// Amount settled under the grant, including entries beyond the frontier.
+    /// Amount settled under the grant, including entries settled out of order.
     pub settled: Amount,
 }
 
-/// A checkpoint's record of one entry's outcome. The checkpoint is said to *name* that entry.
+/// The settlement outcome of one log entry, as listed in a checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Name {
     /// The entry's sequence number.
@@ -70,36 +73,38 @@ pub struct Name {
     pub outcome: Outcome,
 }
 
-/// A home bank's signed statement of one author's live grants and payment outcomes.
+/// A bank's signed statement of one author's unexpired grants and payment outcomes.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Checkpoint {
     /// Record format version, always [`VERSION`].
     pub version: u8,
     /// The author whose log is described. Its home bank signs the checkpoint.
     pub author: AuthorId,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
     /// The checkpoint's number, which starts at 1 and increases with each checkpoint of the author.
     pub number: u32,
-    /// The bank's epoch (bulletin number) at signing.
+    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
-    /// Highest sequence number that relays carry, at most [`CARRY_WINDOW`] beyond the frontier.
+    /// Highest sequence number of the author's log that relays forward, at most [`CARRY_WINDOW`]
+    /// beyond `frontier`.
     pub carry_to: u32,
     /// Salt for the tags in [`Checkpoint::names`], fresh for every checkpoint. Its last four bytes
     /// may hold a marker: see [`marked`] and [`marked_lacking`].
     pub salt: [u8; 16],
-    /// The last entry decided along with all its predecessors, or `None` if there is none yet.
+    /// The last entry that the bank has processed along with all its predecessors, or `None` if
+    /// there is none yet.
     pub frontier: Option<Frontier>,
-    /// The live grants, by strictly ascending serial.
+    /// The author's unexpired grants, by strictly ascending serial number.
     pub live: List<LiveGrant, LIVE_SERIALS_MAX>,
     /// Outcomes of individual entries, strictly ascending by sequence number and tag.
     pub names: List<Name, NAMES_MAX>,
 }
 
-/// Salt suffix that marks a checkpoint as complete.
+/// Salt suffix that flags a checkpoint's list of payment outcomes as exhaustive.
 const COMPLETE: [u8; 4] = *b"full";
 
-/// Salt suffix that marks a bank as having lost decided entries in a restore.
+/// Salt suffix that signals that the bank lost already processed entries when it restored a backup.
 const LACKING: [u8; 4] = *b"lost";
 
 /// Builds a checkpoint salt from random bytes. The salt ends with the marker that
@@ -142,34 +147,36 @@ pub fn tags(salt: [u8; 16]) -> impl Fn(&Hash) -> [u8; 16] {
 }
 
 impl Checkpoint {
-    /// Returns the first sequence number after the frontier, or 0 if there is no frontier.
+    /// Returns the first sequence number that the bank has not processed in order: the one after
+    /// `frontier`, or 0.
     pub fn undecided_from(&self) -> u32 {
         self.frontier.map_or(0, |frontier| frontier.sequence.saturating_add(1))
     }
 
     /// Returns whether the checkpoint is exhaustive, so that the absence of an entry is meaningful.
     ///
-    /// A complete checkpoint lists every decided payment whose grant is still in its claim period,
-    /// and reports an ended grant as fully spent. Earlier gateway releases list only the last 64
-    /// entries, and report the total at which a grant ended.
+    /// A complete checkpoint lists every processed payment whose grant has not passed its claim
+    /// deadline, and reports an ended grant as fully spent. Earlier gateway releases list only the
+    /// last 64 entries, and report the total at which a grant ended.
     pub fn is_complete(&self) -> bool {
         self.salt.ends_with(&COMPLETE)
     }
 
-    /// Returns whether the bank has lost an entry that it once decided, and needs it resent. That
-    /// is so if the checkpoint omits the entry, and either leaves it undecided or has the "lost"
+    /// Returns whether the bank has lost an entry that it once processed, and needs it resent. That
+    /// is so if the checkpoint omits the entry, and either ends before `sequence` or has the "lost"
     /// marker.
     pub fn asks_for(&self, sequence: u32, hash: &Hash) -> bool {
         let is_lacking = self.salt.ends_with(&LACKING);
         (is_lacking || sequence >= self.undecided_from()) && self.outcome(sequence, hash).is_none()
     }
 
-    /// Returns the `spent_total` of grant `serial` at the frontier, or zero if it is not listed.
+    /// Returns the total spent under grant `serial` up to the `frontier` entry, or zero if the
+    /// grant is not listed.
     pub fn total(&self, serial: Serial) -> Amount {
         self.live(serial).map_or(Amount::ZERO, |live| live.total)
     }
 
-    /// Returns whether the bank decided an entry other than `hash` at this sequence number.
+    /// Returns whether the bank processed an entry other than `hash` at this sequence number.
     fn decided_other_entry(&self, sequence: u32, hash: &Hash) -> bool {
         match self.frontier.filter(|frontier| frontier.sequence == sequence) {
             Some(frontier) => frontier.hash != *hash,
@@ -181,7 +188,7 @@ impl Checkpoint {
         }
     }
 
-    /// Returns whether the bank decided a different money entry in the position of this claim or of
+    /// Returns whether the bank processed a different entry at the log position of `claim` or of
     /// its predecessor. If so, the author has signed conflicting entries.
     pub fn contradicts(&self, claim: &Claim) -> bool {
         let before = claim.sequence().checked_sub(1).zip(claim.position.previous());
@@ -191,9 +198,11 @@ impl Checkpoint {
     }
 
     /// Returns whether a money entry that the checkpoint does not list may be unknown to the bank,
-    /// although its sequence number is decided. Such an entry is evidence of a double spend.
+    /// although the bank has processed its sequence number. Such an entry is evidence of a double
+    /// spend.
     pub fn disputes(&self, claim: &Claim) -> bool {
-        // Totals only increase up to the frontier, so no decided entry exceeds the frontier's.
+        // Running totals only increase, so no entry that the bank has processed in order can exceed
+        // the checkpoint's total.
         let spends = claim.start < claim.spent_total;
         let is_beyond = claim.spent_total > self.total(claim.serial);
         claim.sequence() < self.undecided_from()
@@ -214,7 +223,7 @@ impl Checkpoint {
         None
     }
 
-    /// Returns the totals of grant `serial`, if it is live.
+    /// Returns the spending totals of grant `serial`, if the checkpoint lists it.
     pub fn live(&self, serial: Serial) -> Option<&LiveGrant> {
         self.live.binary_search_by_key(&serial, |live| live.serial).ok().map(|at| &self.live[at])
     }
@@ -243,7 +252,7 @@ impl Record for Checkpoint {
     fn check(&self) -> Result<(), DecodeError> {
         rule(self.version == VERSION, "version")?;
         rule(self.number > 0, "checkpoints are numbered from 1")?;
-        // Relays carry at most `CARRY_WINDOW` undecided sequence numbers.
+        // Relays forward at most `CARRY_WINDOW` entries beyond those that the bank has processed.
         let last = self
             .frontier
             .map_or(CARRY_WINDOW - 1, |frontier| frontier.sequence.saturating_add(CARRY_WINDOW));

@@ -31,9 +31,9 @@ pub struct Clearing {
     pub version: u8,
     /// The debtor bank, which signs the clearing.
     pub bank: BankNumber,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The debtor bank's epoch (bulletin number) at signing.
+    /// The number of the debtor bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
     /// The creditor bank.
     pub to: BankNumber,

@@ -190,7 +190,7 @@ pub fn body_hash(network: &NetworkId, body: &[u8]) -> Hash {
     hash_in(BODY_CONTEXT, network, &[body])
 }
 
-/// A header and its signature, without the body. A payment offer carries the preceding entry in
+/// A header and its signature, without the body. A payer sends the entry that precedes a payment in
 /// this form.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedHeader {
@@ -255,8 +255,8 @@ impl Entry {
         Ok(Self { id, header, signature, body: body.to_vec() })
     }
 
-    /// Decodes only the author and claim of a stored entry. Unlike [`Entry::decode`], it does not
-    /// copy the body, which speeds up bulk loading.
+    /// Decodes only the author and the fields needed for double-spend detection from a stored
+    /// entry. Unlike [`Entry::decode`], it does not copy the body, which speeds up bulk loading.
     pub(crate) fn stored_claim(
         network: &NetworkId,
         bytes: &[u8],

@@ -27,9 +27,9 @@ pub struct Freeze {
     pub version: u8,
     /// The blocked author. Its home bank signs the freeze.
     pub author: AuthorId,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch (bulletin number) at signing.
+    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
     /// The reason for the freeze.
     pub reason: FreezeReason,

@@ -9,11 +9,12 @@ use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Bit of [`Grant::flags`] that marks a bearer grant (voucher, code or token), whose key may have
-/// several holders. Such a grant has no bank guarantee and allows only payments, and a payee cannot
-/// be certain of them offline.
+/// several holders. Such a grant allows only payments. The bank does not cover double spends under
+/// it, so an offline payee cannot be certain of being paid.
 pub const FLAG_BEARER: u8 = 1;
 
-/// The display name in the enrolment grant of a delegate key. It must never change.
+/// The fixed display name that marks an enrolment grant as belonging to a delegate's key. It must
+/// never change.
 pub const DELEGATE_MARK: &str = "delegate key";
 
 /// A grant's restrictions on payees and spending categories, which a payee can check offline.
@@ -36,15 +37,16 @@ pub struct Grant {
     pub version: u8,
     /// The authorised device. Its home bank signs the grant.
     pub author: AuthorId,
-    /// Number of the bank certificate for the signing key.
+    /// Number of the bank certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch (bulletin number) at signing.
+    /// The number of the bank's latest bulletin (its periodic signed status) at signing.
     pub epoch: u32,
     /// The author's X25519 key, used to encrypt outgoing payments and decrypt incoming ones.
     pub author_sealing: SealingKey,
     /// The bank's X25519 key for entries under this grant.
     pub bank_sealing: SealingKey,
-    /// Serial number among the author's grants. 0 is the enrolment grant.
+    /// Serial number among the author's grants. Number 0 is the enrolment grant, which only
+    /// certifies the author's keys.
     pub serial: Serial,
     /// The currency of all amounts. Each author has only one.
     pub currency: Currency,
@@ -62,20 +64,23 @@ pub struct Grant {
     pub expiry: u32,
     /// Deadline for payments to reach the bank, in Unix seconds by the bank's clock.
     pub claim_until: u32,
-    /// The first sequence number under this grant.
+    /// The lowest log sequence number that may use this grant.
     pub first_sequence: u32,
-    /// Highest sequence number that relays carry, until a checkpoint raises it.
+    /// Highest sequence number of the author's log that relays forward, until a bank checkpoint
+    /// raises it.
     pub carry_to: u32,
     /// Payees accept a payment only if fewer than this many unsettled entries precede it.
     pub unsettled_max: u8,
     /// Percentage of `limit` by which each unsettled entry lowers the largest acceptable payment.
     /// See [`Grant::offline_cap`].
     pub penalty_percent: u8,
-    /// Percentage of `limit` that remains acceptable however many entries are unsettled.
+    /// Lower bound on the per-payment maximum, as a percentage of `limit`, however many entries are
+    /// unsettled.
     pub penalty_floor_percent: u8,
     /// Restrictions on payees and categories, if any.
     pub policy: Option<Policy>,
-    /// The owner's verified name, in a [name card](Grant::is_card) or an earlier release's grant.
+    /// The owner's bank-verified name. Only [name cards](Grant::is_card) and grants issued by
+    /// earlier releases have one.
     pub display_name: Option<Text<NAME_BYTES_MAX>>,
 }
 
@@ -90,8 +95,8 @@ impl Grant {
         self.cap.min(self.limit.percent(left))
     }
 
-    /// Returns whether this is one of the two auto-renewing grants (halves) that make up an offline
-    /// limit. They are recognised by their exact duration.
+    /// Returns whether this is one of the two auto-renewing grants (halves) that make up a device's
+    /// offline allowance. They are recognised by their exact duration.
     pub fn is_half(&self) -> bool {
         let length = self.expiry.saturating_sub(self.not_before);
         length == HALF_SECONDS || LONG_HALF_DAYS.map(Self::half_seconds).any(|it| it == length)
@@ -109,8 +114,9 @@ impl Grant {
         self.serial == Serial(u16::MAX) && self.claim_until == 0
     }
 
-    /// Returns an unsigned name card for this grant's author, to be signed under `certificate` in
-    /// `epoch`. A card without a name withdraws earlier ones.
+    /// Returns an unsigned name card (a grant that carries only a verified name) for this grant's
+    /// author, to be signed under `certificate` in `epoch`. A card without a name withdraws earlier
+    /// ones.
     #[must_use]
     pub fn card(&self, certificate: u16, epoch: u32, name: Option<Text<NAME_BYTES_MAX>>) -> Self {
         Self {
@@ -141,9 +147,10 @@ impl Grant {
         self.display_name.as_deref().is_some_and(|name| !is_mark(name))
     }
 
-    /// Returns whether replicas must not store this grant, because it would publish a name
-    /// permanently. This applies to name cards, and to the named enrolment grant of a terminal,
-    /// whose signing key is the hash of its sealing key.
+    /// Returns whether replicas must not store this grant, because it would publish a customer's
+    /// name permanently. This applies to [name cards](Self::is_card), and to the named enrolment
+    /// grant of a shop terminal, which is recognised by its signing key being the hash of its
+    /// X25519 key.
     pub fn is_private(&self) -> bool {
         let is_terminal = || {
             let key = blake3::derive_key("hundi 2026 terminal signing key", &self.author_sealing.0);
@@ -237,7 +244,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn offline_cap_decreases_to_penalty_floor() {
+    fn payment_cap_falls_to_floor_as_unsettled_entries_grow() {
         let grant = sample();
         let caps: alloc::vec::Vec<u64> =
             [0, 1, 4, 6, 7, 8, 9, u32::MAX].map(|n| grant.offline_cap(n).minor()).into();

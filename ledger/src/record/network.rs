@@ -31,9 +31,10 @@ pub struct Definition {
     pub version: u8,
     /// The network's display name.
     pub name: Text<NAME_BYTES_MAX>,
-    /// Bank time at epoch 0, in Unix seconds.
+    /// The network's start time, in Unix seconds. Each bank's published time counts from it.
     pub start: u32,
-    /// Maximum advance of bank time per epoch (bulletin), in seconds.
+    /// Maximum advance of a bank's published time per bulletin (its periodic signed status), in
+    /// seconds.
     pub epoch_seconds: u32,
     /// The banks, by strictly ascending number.
     pub banks: List<Bank, BANKS_MAX>,

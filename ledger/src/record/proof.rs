@@ -37,7 +37,7 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// Extracts the claim from `header`, whose hash is `id`.
+    /// Extracts the fields needed for double-spend detection from `header`, whose hash is `id`.
     pub fn of(header: &Header, id: Hash) -> Self {
         Self {
             id,
@@ -224,7 +224,7 @@ impl Proof {
         self.claims[0].kind.class()
     }
 
-    /// Returns the claims of the two headers.
+    /// Returns the log positions and spending totals of the two conflicting headers.
     pub fn claims(&self) -> &[Claim; 2] {
         &self.claims
     }
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn every_contradiction_form_is_detected() {
+    fn every_kind_of_conflict_between_entries_is_detected() {
         let pay = Kind::PAYMENT;
         let base = claim(1, pay, 4, 9, 2, (10, 20));
         let table = [

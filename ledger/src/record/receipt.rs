@@ -33,7 +33,8 @@ pub enum PayeeVerdict {
     RefusedMismatch = 4,
     /// Refused: the entry exceeds the grant's limit or per-payment cap.
     RefusedLimit = 5,
-    /// Refused: the entry violates the grant's policy, first sequence number or checkpointed total.
+    /// Refused: the entry violates the grant's policy or first sequence number, or conflicts with
+    /// the spent total in the bank's checkpoint.
     RefusedTerms = 6,
     /// Refused: the user declined the payment.
     RefusedDeclined = 7,
@@ -46,9 +47,11 @@ pub struct Statement {
     pub entry: Hash,
     /// Whether the payee accepted the entry, or why it refused.
     pub verdict: PayeeVerdict,
-    /// Highest epoch of the payer's bank for which the payee holds every freeze, or 0 if none.
+    /// Number of the latest bulletin of the payer's bank for which the payee holds every freeze
+    /// issued up to it, or 0 if none.
     pub freezes_epoch: u32,
-    /// Number of the payer's checkpoint that the payee checked against, or 0 if none.
+    /// Number of the payer's bank checkpoint against which the payee verified the entry, or 0 if
+    /// none.
     pub checkpoint: u32,
 }
 

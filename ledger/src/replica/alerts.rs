@@ -13,19 +13,22 @@ use crate::id::{AuthorId, Hash};
 use crate::record::item::Subject;
 use alloc::collections::BTreeMap;
 
-/// The live alerts of a replica.
+/// Index of a replica's alerts: freezes and double-spend proofs against authors that still have an
+/// unexpired spending grant.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Alerts {
-    /// Digest element of each alert, ordered by its author's position.
+    /// Hash of each alert (freeze or double-spend proof), ordered by its author's position in the
+    /// key space.
     elements: BTreeMap<(u64, AuthorId), Hash>,
-    /// Set hash of the alerts' and the banks' digest elements.
+    /// Order-independent hash of all alerts and of the banks' own records.
     pub(super) sum: Accumulator,
     version: u64,
 }
 
 impl Replica {
-    /// Returns the keys of the items in an author's live alert, in dependency order: grant, freeze,
-    /// double-spend proof. The iterator is empty if the author has no live alert.
+    /// Returns the storage keys of the records that warn payees against `author`, in dependency
+    /// order: grant, freeze, double-spend proof. The iterator is empty unless the author is frozen
+    /// or has double-spent, and has an unexpired spending grant.
     pub fn alert(&self, author: &AuthorId) -> impl Iterator<Item = Key> + use<> {
         let keys = self.evidence.get(author).and_then(|evidence| {
             let (_, serial) = evidence.grant?;
@@ -43,24 +46,28 @@ impl Replica {
         self.alerts.elements.len()
     }
 
-    /// Returns a counter that increases whenever a live alert is added, changed or removed.
+    /// Returns a counter that increases whenever an alert (a freeze or double-spend proof against
+    /// an author that can still spend) is added, changed or removed.
     #[doc(hidden)]
     pub fn alerts_version(&self) -> u64 {
         self.alerts.version
     }
 
-    /// Returns the bank time after which an author's live alert expires, if it has one.
+    /// Returns when the last spending grant of a frozen or double-spending author expires, by the
+    /// bank's clock, or `None` if there is no such grant.
     pub(crate) fn alert_until(&self, author: &AuthorId) -> Option<u32> {
         Some(self.evidence.get(author)?.grant?.0)
     }
 
-    /// Returns the position, author and digest element of each live alert in `range`.
+    /// Returns the key-space position, author and hash of each unexpired alert (freeze or
+    /// double-spend proof) in `range`.
     pub(crate) fn alerts_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         let alerts = self.alerts.elements.range(bounds(range));
         alerts.map(|((position, author), element)| (*position, author, element))
     }
 
-    /// Returns a keyed fingerprint of the banks' records and the live alerts.
+    /// Returns a keyed fingerprint of the banks' records and the unexpired alerts (freezes and
+    /// double-spend proofs).
     pub(crate) fn alerts_fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         self.alerts.sum.fingerprint(key)
     }

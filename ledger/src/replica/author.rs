@@ -21,7 +21,8 @@ use alloc::vec::Vec;
 /// A replica's state for one author: grants, checkpoint, freeze, double-spend proof and entries.
 #[derive(Clone, Debug, Default)]
 pub struct Author {
-    /// Whether the author is outside the replica's scope, so that its entries go to the cache.
+    /// Whether the author is outside the range that this partial replica stores, so that its
+    /// entries are only cached.
     outside: bool,
     pub(super) grants: BTreeMap<Serial, Verified<Signed<Grant>>>,
     pub(super) checkpoint: Option<Verified<Signed<Checkpoint>>>,
@@ -31,21 +32,21 @@ pub struct Author {
     pub(super) cached: BTreeMap<Hash, Claim>,
 }
 
-/// The reason why an entry is not admitted to the replicated core.
+/// The reason why an entry is excluded from the state that all replicas share (the core).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// The author has no effective grant with the entry's serial.
+    /// The replica has no unexpired, unrevoked grant with the serial number that the entry uses.
     MissingGrant,
     /// The entry exceeds the grant's limit or precedes its first sequence number.
     Grant,
-    /// The entry's sequence number is beyond the relay window (`carry_to`).
+    /// The entry's sequence number is above the highest that relays forward (`carry_to`).
     BeyondWindow,
-    /// The bank has already decided the entry.
+    /// The bank has already settled or rejected the entry.
     Decided,
-    /// The bank decided this sequence number, but apparently for a different entry. The entry is
-    /// cached as evidence for the bank.
+    /// The bank has processed this sequence number, but apparently for a different entry. The entry
+    /// is cached as double-spend evidence for the bank.
     Disputed,
-    /// The author is outside the scope of this partial replica.
+    /// The author is outside the range of authors that this partial replica stores.
     OutOfScope,
     /// The author is a proven double spender.
     Proven,
@@ -74,7 +75,8 @@ pub(super) struct InsertOutcome {
 }
 
 impl Author {
-    /// Creates an empty state. `outside` is true if the author is outside the replica's scope.
+    /// Creates an empty state. `outside` is true if the author is outside the range that the
+    /// replica stores.
     pub(super) fn new(outside: bool) -> Self {
         Self { outside, ..Self::default() }
     }
@@ -82,8 +84,8 @@ impl Author {
     /// Rebuilds an author's state from its stored items, in any order. `trust` and `bank_time` must
     /// be those under which the items were stored.
     ///
-    /// Entries that the records do not admit are skipped. So are undecodable items, since the store
-    /// reports corruption itself.
+    /// Entries that the author's grants and checkpoint rule out are skipped. So are undecodable
+    /// items, since the store reports corruption itself.
     pub(super) fn from_stored(
         author: &AuthorId,
         outside: bool,
@@ -129,12 +131,12 @@ impl Author {
         }
     }
 
-    /// Returns the grant with this serial, even if it is expired or revoked.
+    /// Returns the grant with this serial number, even if it is expired or revoked.
     pub fn grant(&self, serial: Serial) -> Option<&Verified<Signed<Grant>>> {
         self.grants.get(&serial)
     }
 
-    /// Returns all stored grants, by ascending serial.
+    /// Returns all stored grants, by ascending serial number.
     pub fn grants(&self) -> impl DoubleEndedIterator<Item = &Verified<Signed<Grant>>> {
         self.grants.values()
     }
@@ -154,7 +156,8 @@ impl Author {
         self.proof.as_ref()
     }
 
-    /// Returns the entries in the replicated core, ordered by class, sequence number and hash.
+    /// Returns the author's fully replicated entries (not the cached ones), ordered by log class,
+    /// sequence number and hash.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = &Claim> + ExactSizeIterator {
         self.entries.values()
     }
@@ -164,8 +167,9 @@ impl Author {
         self.cached.values()
     }
 
-    /// Returns the entries that sync sessions relay, ordered by class, sequence number and hash.
-    /// These are the core entries or, for an out-of-scope author, the undecided cached entries.
+    /// Returns the entries that sync sessions relay, ordered by log class, sequence number and
+    /// hash. These are the fully replicated entries or, for an author outside the replica's range,
+    /// the cached entries that the bank has not processed.
     pub fn carried(&self) -> Vec<Claim> {
         if !self.outside {
             return self.entries.values().copied().collect();
@@ -194,8 +198,8 @@ impl Author {
         self.checkpoint.as_ref().filter(|checkpoint| is_honoured(trust, checkpoint))
     }
 
-    /// Returns the grant with this serial, unless it is revoked or its claim period ended before
-    /// `bank_time`.
+    /// Returns the grant with this serial number, unless it is revoked or its claim deadline is
+    /// before `bank_time`.
     pub fn grant_in_effect(
         &self,
         trust: &Trust,
@@ -211,23 +215,24 @@ impl Author {
         self.grants.keys().any(|serial| self.grant_in_effect(trust, bank_time, *serial).is_some())
     }
 
-    /// Returns the `claim_until` and serial of the effective spending grant that expires last.
+    /// Returns the claim deadline and serial number of the valid spending grant that expires last.
     pub(super) fn last_to_lapse(&self, trust: &Trust, bank_time: u32) -> Option<(u32, Serial)> {
         let spending = self.grants.keys().filter(|serial| **serial != Serial::ENROLMENT);
         let grants = spending.filter_map(|serial| self.grant_in_effect(trust, bank_time, *serial));
         grants.map(|grant| (grant.claim_until, grant.serial)).max()
     }
 
-    /// Returns the highest money-log sequence number that relays carry: the maximum `carry_to` of
-    /// the unrevoked grants and checkpoint.
+    /// Returns the highest sequence number of the author's payment log that relays forward: the
+    /// maximum `carry_to` of the unrevoked grants and checkpoint.
     pub fn carry_to(&self, trust: &Trust) -> u32 {
         let grants = self.grants.values().filter(|grant| is_honoured(trust, grant));
         let granted = grants.map(|grant| grant.carry_to).max().unwrap_or(0);
         self.checkpoint_in_effect(trust).map_or(granted, |held| held.carry_to.max(granted))
     }
 
-    /// Checks whether an entry belongs in the replicated core. The result depends only on the
-    /// stored records and not on other entries, so the core is independent of arrival order.
+    /// Checks whether an entry belongs in the state that all replicas share. The result depends
+    /// only on the stored records and not on other entries, so that state is independent of arrival
+    /// order.
     ///
     /// # Errors
     /// Returns the [`Refusal`] that excludes the entry.
@@ -237,7 +242,8 @@ impl Author {
         if claim.spent_total > grant.limit || claim.sequence() < grant.first_sequence {
             return Err(Refusal::Grant);
         }
-        // Check the checkpoint first: the window check would discard disputed entries as decided.
+        // Check against the bank's checkpoint first. The sequence-number check would discard an
+        // entry that conflicts with the checkpoint as already processed.
         if claim.kind.class() == Class::Money
             && let Some(checkpoint) = self.checkpoint_in_effect(trust)
         {
@@ -251,7 +257,8 @@ impl Author {
     }
 
     /// Checks that the entry is among the `CARRY_WINDOW` sequence numbers that end at `carry_to`.
-    /// The lower edge bounds the author's core even if its checkpoint is missing.
+    /// The lower edge bounds the number of stored entries even if the author's checkpoint is
+    /// missing.
     fn admits_sequence(&self, carry_to: u32, claim: &Claim) -> Result<(), Refusal> {
         let sequence = claim.sequence();
         match claim.kind.class() {
@@ -259,14 +266,14 @@ impl Author {
             Class::Money if sequence.saturating_add(CARRY_WINDOW) <= carry_to => {
                 Err(Refusal::Decided)
             }
-            // Checkpoints do not cover document entries and no retention rule is defined for them,
-            // so only the first window is relayed.
+            // Bank checkpoints do not cover document entries and no retention rule is defined for
+            // them, so only the first `CARRY_WINDOW` are relayed.
             Class::Document if sequence >= CARRY_WINDOW => Err(Refusal::BeyondWindow),
             Class::Money | Class::Document => Ok(()),
         }
     }
 
-    /// Returns whether the entry is in the core or the cache.
+    /// Returns whether the entry is stored, either as fully replicated or in the cache.
     pub fn holds(&self, claim: &Claim) -> bool {
         self.cached.contains_key(&claim.id)
             || self.entries.contains_key(&(claim.kind.class(), claim.sequence(), claim.id))
@@ -285,7 +292,7 @@ impl Author {
             return InsertOutcome { changed: false, contradicts, dropped_grant: None };
         }
         self.grants.insert(serial, grant);
-        // Keep the enrolment grant and the spending grants with the highest serials.
+        // Keep the enrolment grant and the spending grants with the highest serial numbers.
         let lowest = self.grants.keys().find(|held| **held != Serial::ENROLMENT).copied();
         let spending =
             self.grants.len() - usize::from(self.grants.contains_key(&Serial::ENROLMENT));
@@ -324,7 +331,8 @@ impl Author {
         InsertOutcome { changed, contradicts, dropped_grant: None }
     }
 
-    /// Deletes the grants whose claim period has ended, and all other state once no grant is left.
+    /// Deletes the grants whose claim deadline has passed, and all other state once no grant is
+    /// left.
     pub(super) fn remove_expired(&mut self, author: AuthorId, bank_time: u32) -> Vec<Change> {
         let lapsed: Vec<Serial> = self
             .grants
@@ -349,8 +357,9 @@ impl Author {
         keys.into_iter().map(|key| Change::Delete { key }).collect()
     }
 
-    /// Re-evaluates every entry against the current records: it goes to the core, is cached for
-    /// payees or the bank, or is deleted. Also deletes a revoked freeze.
+    /// Re-evaluates every entry against the author's current records: each is kept as fully
+    /// replicated, moved to the cache for payees or the bank, or deleted. Also deletes a revoked
+    /// freeze.
     pub(super) fn reclassify_entries(
         &mut self,
         trust: &Trust,
@@ -372,7 +381,8 @@ impl Author {
         changes
     }
 
-    /// Adds an entry to the core or the cache, or rejects it, as the author's records dictate.
+    /// Stores an entry as fully replicated, caches it or rejects it, as the author's records
+    /// dictate.
     pub(super) fn insert_entry(&mut self, trust: &Trust, bank_time: u32, claim: Claim) -> Status {
         match self.admits(trust, bank_time, &claim) {
             Ok(()) => {
@@ -421,8 +431,8 @@ impl Author {
             && self.cached.is_empty()
     }
 
-    /// Returns the inputs of the author's digest element, in order: the ids of its grants,
-    /// checkpoint and freeze, its double-spend flag, and the ids of its core entries.
+    /// Returns the inputs of the author's state hash, in order: the ids of its grants, checkpoint
+    /// and freeze, its double-spend flag, and the ids of its fully replicated entries.
     pub(super) fn element_parts(&self, marks: &DomainSeparators) -> Vec<Hash> {
         let mut parts: Vec<Hash> = self.grants.values().map(|grant| grant.id()).collect();
         parts.push(marks.checkpoint);
@@ -435,7 +445,8 @@ impl Author {
     }
 }
 
-/// Admits an entry that the checkpoint leaves undecided. Any other is decided or disputed.
+/// Accepts an entry only if the bank's checkpoint shows it as not yet processed. Any other entry
+/// already has an outcome, or conflicts with the checkpoint.
 fn admits_undecided(checkpoint: &Checkpoint, claim: &Claim) -> Result<(), Refusal> {
     if checkpoint.outcome(claim.sequence(), &claim.id).is_some() {
         return Err(Refusal::Decided);

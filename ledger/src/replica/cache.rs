@@ -1,8 +1,9 @@
-//! Per-author cache of entries that are outside the core but still needed by payees or the bank.
-//! Their author has double-spent, disputes a checkpoint or is outside the replica's scope.
+//! Per-author cache of entries that are not fully replicated, but that payees or the bank still
+//! need. Their author has double-spent, has signed an entry that conflicts with a bank checkpoint,
+//! or is outside the range that the replica stores.
 //!
 //! The author controls the number and arrival order of these entries, so eviction depends on
-//! neither. Payments signed before the contradiction always fit. Of the rest, those that cost a
+//! neither. Payments signed before the double spend always fit. Of the rest, those that cost a
 //! double spender least are evicted first.
 
 use super::author::Author;
@@ -54,9 +55,9 @@ impl Author {
         rest.next_back().map(|(_, claim)| claim.id)
     }
 
-    /// Returns whether an undecided entry precedes its author's proven double spend, so that the
-    /// bank will pay it in full. `decided` is the first undecided sequence number. Excluding
-    /// earlier numbers bounds such entries by the relay window.
+    /// Returns whether an unsettled entry precedes its author's proven double spend, so that the
+    /// bank will pay it in full. `decided` is the first sequence number that the bank has not
+    /// processed. Excluding earlier numbers keeps the count of such entries bounded.
     fn is_uncontested(&self, decided: u32, claim: &Claim) -> bool {
         let proof = self.proof.as_ref().filter(|_| is_undecided_claim(decided, claim));
         proof.is_some_and(|proof| {
@@ -67,7 +68,7 @@ impl Author {
 }
 
 /// Returns whether an entry is a document change, or is at or after `decided`, the first sequence
-/// number that the bank has not decided.
+/// number that the bank has not processed.
 pub(super) fn is_undecided_claim(decided: u32, claim: &Claim) -> bool {
     claim.kind.class() == Class::Document || claim.sequence() >= decided
 }

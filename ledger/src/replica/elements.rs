@@ -1,7 +1,9 @@
-//! Replica digests: one hash (element) of each subject's core state, and two sums of these hashes.
+//! Replica digests: one state hash (element) per bank or author, and two order-independent sums of
+//! these hashes.
 //!
-//! The *core* sum covers every bank and certified author. The *head* sum covers the state that
-//! syncs first: the banks' own records, freezes, and which authors are proven double spenders.
+//! The *core* sum covers every bank and every author with a valid grant. The *head* sum covers the
+//! state that syncs first: the banks' own records, freezes, and which authors are proven double
+//! spenders.
 
 use super::author::Author;
 use super::range::Range;
@@ -11,7 +13,7 @@ use crate::record::bulletin::freezes_digest;
 use crate::record::item::Subject;
 use alloc::vec::Vec;
 
-/// Constant hashes that separate the sections of an author's digest element.
+/// Constant hashes that separate the sections of the input to an author's state hash.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DomainSeparators {
     pub(super) checkpoint: Hash,
@@ -32,13 +34,15 @@ impl DomainSeparators {
 /// The status of an author that is frozen, a proven double spender, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Evidence {
-    /// The freeze's epoch and id.
+    /// The epoch (bank bulletin number) and id of the author's freeze, if any.
     pub(super) freeze: Option<(u32, Hash)>,
     /// Whether a double-spend proof is stored.
     pub(super) proven: bool,
-    /// Its digest element in the head sum, or `None` while the author has no effective grant.
+    /// Hash of this status for comparison with peers, or `None` while the author has no valid
+    /// grant.
     pub(super) element: Option<Hash>,
-    /// The `claim_until` and serial of the spending grant that keeps the author's alert live.
+    /// The claim deadline and serial number of the author's last spending grant to expire. Peers
+    /// are warned about the author until then.
     pub(super) grant: Option<(u32, Serial)>,
 }
 
@@ -49,14 +53,14 @@ impl Evidence {
         (freeze.is_some() || proven).then_some(Self { freeze, proven, element: None, grant: None })
     }
 
-    /// Returns the inputs of the digest element: the freeze id and the `proven` flag. The proof id
-    /// is excluded, because replicas may hold different proofs against one author.
+    /// Returns the inputs of the status hash: the freeze id and the `proven` flag. The proof id is
+    /// excluded, because replicas may hold different proofs against one author.
     pub(super) fn parts(&self) -> [Hash; 2] {
         let freeze = self.freeze.map_or(Hash([0; 32]), |(_, id)| id);
         [freeze, Hash([u8::from(self.proven); 32])]
     }
 
-    /// Computes the digest element if the author has an effective grant, and clears it otherwise.
+    /// Computes the status hash if the author has a valid grant, and clears it otherwise.
     pub(super) fn with_element(
         mut self,
         network: &NetworkId,
@@ -71,25 +75,26 @@ impl Evidence {
 }
 
 impl Replica {
-    /// Returns the digest element (state hash) of every subject in the core: banks, then authors.
+    /// Returns the state hash of every bank, then of every author with a valid grant in the
+    /// replica's range.
     pub fn elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         let authors = self.authors_in(Range::ALL);
         let authors = authors.map(|(author, element)| (Subject::Author(*author), *element));
         self.bank_elements().chain(authors)
     }
 
-    /// Returns the number of authors in the core.
+    /// Returns the number of authors that the replica's digest covers.
     pub fn core_len(&self) -> usize {
         self.core_len
     }
 
-    /// Returns the number of log entries in the core.
+    /// Returns the number of fully replicated log entries, which excludes cached ones.
     pub fn entries_len(&self) -> usize {
         self.entries_len
     }
 
-    /// Returns each author with undecided entries in the core or the cache, and a hash that changes
-    /// whenever that author's state does.
+    /// Returns each author with stored or cached entries that the bank has not processed, and a
+    /// hash that changes whenever that author's state does.
     pub fn undecided(&self) -> impl Iterator<Item = (&AuthorId, Hash)> {
         let is_any = self.entries_len > 0 || !self.cached.is_empty();
         let slots = is_any.then(|| self.slots.iter()).into_iter().flatten();
@@ -100,8 +105,8 @@ impl Replica {
         })
     }
 
-    /// Returns the digest elements of the *head*, the state that syncs first: every bank's own
-    /// records, and the status of every frozen or double-spending author.
+    /// Returns the hashes of the state that syncs first: every bank's own records, and the status
+    /// of every frozen or double-spending author.
     #[doc(hidden)]
     pub fn head_elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         let evidence = self.evidence_elements();
@@ -120,13 +125,14 @@ impl Replica {
         self.bank_elements.iter().map(|(bank, element)| (Subject::Bank(*bank), *element))
     }
 
-    /// Returns the digest of the core. Two replicas have equal digests only if their cores are
-    /// equal.
+    /// Returns the digest of the replicated state, excluding the cache. Two replicas have equal
+    /// digests only if that state is equal.
     pub fn digest(&self) -> Hash {
         self.core.digest(&self.network())
     }
 
-    /// Returns a short keyed hash of the core, for comparison with a peer. Use a fresh `key`.
+    /// Returns a short keyed hash of the replicated state, for comparison with a peer. Use a fresh
+    /// `key`.
     pub fn fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
         self.core.fingerprint(key)
     }
@@ -146,8 +152,9 @@ impl Replica {
         core::array::from_fn(|at| wide[at])
     }
 
-    /// Returns the epoch of the newest bulletin of `bank` if the replica holds every freeze that
-    /// the bulletin covers. Returns 0 if one is missing, or the bulletin is absent or revoked.
+    /// Returns the number of the newest bulletin (periodic signed status) of `bank` if the replica
+    /// holds every freeze that the bulletin covers. Returns 0 if one is missing, or the bulletin is
+    /// absent or revoked.
     pub fn freezes_epoch(&self, bank: BankNumber) -> u32 {
         let bulletin = self.bulletins.get(&bank).filter(|held| is_honoured(&self.trust, held));
         let Some(bulletin) = bulletin else { return 0 };
@@ -179,7 +186,8 @@ impl Replica {
         self.evidence.iter().filter(|(_, held)| held.proven).map(|(author, _)| author)
     }
 
-    /// Recomputes a bank's digest element from its certificates and bulletin, and updates the sums.
+    /// Recomputes a bank's state hash from its certificates and bulletin, and updates the replica's
+    /// digests.
     pub(super) fn reindex_bank(&mut self, bank: BankNumber) {
         let mut parts: Vec<Hash> = self.trust.of(bank).map(|held| held.id()).collect();
         parts.extend(self.bulletins.get(&bank).map(|held| held.id()));
@@ -195,7 +203,7 @@ impl Replica {
         self.alerts.sum.replace(old.as_ref(), new.as_ref());
     }
 
-    /// Recomputes a loaded author's slot, indexes and digest element after its state has changed.
+    /// Recomputes a loaded author's index entries and state hash after its state has changed.
     pub(super) fn reindex_author(&mut self, author: AuthorId) {
         let (network, bank_time) = (self.network(), self.bank_time(author.bank));
         let Some(known) = self.slots.get(&author).and_then(|slot| slot.resident()) else { return };
@@ -229,7 +237,8 @@ impl Replica {
         self.changed.insert(*author);
     }
 
-    /// Updates an author's slot and the totals derived from it. Returns whether the slot changed.
+    /// Updates an author's in-memory index record (slot) and the totals derived from it. Returns
+    /// whether the slot changed.
     pub(super) fn set_slot(
         &mut self,
         author: AuthorId,

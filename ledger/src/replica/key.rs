@@ -1,5 +1,5 @@
-//! Storage keys for items, made of a subject and a position within it. A newer version of a record
-//! overwrites the older one.
+//! Storage keys for records: the bank or author that a record is about, then its type and number. A
+//! newer version of a record overwrites the older one.
 
 use crate::id::{AuthorId, BankNumber, Hash, PublicKey, Serial};
 use crate::record::item::{Item, Subject};
@@ -13,9 +13,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub enum Key {
     /// A bank's certificate by number.
     Certificate(BankNumber, u16),
-    /// A bank's newest bulletin.
+    /// A bank's newest bulletin (periodic signed status).
     Bulletin(BankNumber),
-    /// An author's grant by serial.
+    /// An author's grant, by serial number.
     Grant(AuthorId, Serial),
     /// An author's newest checkpoint.
     Checkpoint(AuthorId),
@@ -80,8 +80,8 @@ impl Key {
         }
     }
 
-    /// Encodes the part of the key that follows the subject: the item's type tag, then its number,
-    /// serial or id, if it has one.
+    /// Encodes the part of the key that follows the bank or author: the record's type tag, then its
+    /// number or id, if it has one.
     pub fn within(&self) -> Vec<u8> {
         let (tag, rest): (u8, &[u8]) = match self {
             Key::Certificate(_, number) => (1, &number.to_be_bytes()),

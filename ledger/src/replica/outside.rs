@@ -1,4 +1,4 @@
-//! Capacity and eviction of out-of-scope authors in a partial replica.
+//! Capacity and eviction for the authors that a partial replica caches from outside its own range.
 
 use super::{Change, Replica, Shelf};
 use crate::id::AuthorId;
@@ -7,7 +7,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 impl Replica {
-    /// Makes room for a new out-of-scope author, evicting another if the limit is reached.
+    /// Makes room for a new author from outside the replica's range, evicting another such author
+    /// if the limit is reached.
     ///
     /// The oldest author without cached entries or receipts is evicted, or else the oldest. Frozen
     /// authors and proven double spenders are never evicted, but `OUTSIDE_CARRIED_MIN` slots always
@@ -42,7 +43,8 @@ impl Replica {
     }
 
     /// Resumes eviction after [`Replica::begin_load`], and returns the deletions for any excess
-    /// out-of-scope authors. There are none unless the scope has narrowed since they were stored.
+    /// authors from outside the replica's range. There are none unless the range has narrowed since
+    /// they were stored.
     pub fn end_load(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         self.is_loading = false;
         let Self { outside, evidence, kept, .. } = self;
@@ -57,7 +59,8 @@ impl Replica {
         gone.into_iter().flat_map(|gone| self.forget(gone, shelf)).collect()
     }
 
-    /// Removes an author from the out-of-scope eviction queue, or from the count of pinned authors.
+    /// Removes an author from the eviction queue of out-of-range authors, or from the count of
+    /// those that cannot be evicted.
     pub(super) fn leave_outside(&mut self, author: &AuthorId) {
         let before = self.outside.len();
         self.outside.retain(|held| held != author);

@@ -26,8 +26,9 @@ impl Positions {
 }
 
 impl Replica {
-    /// Returns the core's authors within both `range` and the replica's scope, with their digest
-    /// elements, ordered by position. Only authors in the range are visited.
+    /// Returns the authors with a valid grant that are within both `range` and the replica's own
+    /// range, with their state hashes, ordered by key-space position. Only authors in the range are
+    /// visited.
     pub fn authors_in(&self, range: Range) -> impl Iterator<Item = (&AuthorId, &Hash)> {
         self.positioned_in(range).map(|(_, author, element)| (author, element))
     }
@@ -38,7 +39,8 @@ impl Replica {
         self.reconciled_in(range, false)
     }
 
-    /// Like `Replica::positioned_in`, but yields only village members if `is_village` is set.
+    /// Like [`Replica::positioned_in`], but if `is_village` is set, yields only authors with a
+    /// spending grant or an unsettled entry.
     pub(crate) fn reconciled_in(
         &self,
         range: Range,
@@ -50,12 +52,12 @@ impl Replica {
         })
     }
 
-    /// Returns the range of authors whose core state this replica stores.
+    /// Returns the range of authors whose records this replica stores in full.
     pub fn scope(&self) -> Range {
         self.scope
     }
 
-    /// Returns whether this is a partial replica, which stores only part of the core.
+    /// Returns whether this is a partial replica, which stores only a range of the authors.
     pub fn is_scoped(&self) -> bool {
         self.scope != Range::ALL
     }
@@ -67,7 +69,7 @@ impl Replica {
         Range::around(64, author.map_or(0, |author| self.positions().of(author)))
     }
 
-    /// Returns whether an author is outside this replica's scope.
+    /// Returns whether an author is outside the range that this replica stores in full.
     pub fn is_outside(&self, author: &AuthorId) -> bool {
         self.scope != Range::ALL && !self.scope.contains(self.slots.positions().of(author))
     }

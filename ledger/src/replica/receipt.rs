@@ -1,5 +1,5 @@
-//! Receipt cache: the newest receipts of each certified signer. They are excluded from digests.
-//! An expired receipt may leave a *tombstone*, so that peers cannot bring it back.
+//! Receipt cache: the newest receipts of each signer with a valid grant. They are excluded from
+//! digests. An expired receipt may leave a *tombstone*, so that peers cannot reintroduce it.
 
 use super::{Applied, Change, Key, Replica, Status, put};
 use crate::id::{AuthorId, Hash};
@@ -24,7 +24,7 @@ impl Replica {
         self.receipts.get(signer).into_iter().flatten()
     }
 
-    /// Makes the replica and its sync sessions ignore these receipts until bank time passes
+    /// Makes the replica and its sync sessions ignore these receipts until the bank's clock passes
     /// `until`. See [`Replica::expire_tombstones`].
     pub fn add_tombstones(&mut self, ids: &[Hash], until: u32) {
         self.tombstones.extend(ids.iter().map(|id| (*id, until)));

@@ -1,7 +1,7 @@
-//! Re-evaluation of a bank's authors after a new bulletin or certificate. Grants expire, records
-//! are revoked, and entries move between core and cache or are dropped.
+//! Re-evaluation of a bank's authors after a new bulletin (time update) or certificate. Grants
+//! expire, records are revoked, and entries move into or out of the cache or are dropped.
 //!
-//! An advance in bank time affects only authors whose earliest grant lapses. A change in
+//! An advance of the bank's clock affects only authors whose earliest grant expires. A change in
 //! certificate validity can affect every author, so they are loaded one at a time to bound memory.
 
 use super::slot::Slot;
@@ -12,7 +12,8 @@ use crate::trust::Trust;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Number of authors refreshed per page: tens of milliseconds, and at most 6 MB of changes.
+/// Number of authors with expired grants to process per batch. A batch takes tens of milliseconds,
+/// and produces at most 6 MB of changes.
 const LAPSES_PER_PAGE: usize = 512;
 
 impl Replica {
@@ -53,8 +54,8 @@ impl Replica {
         changes
     }
 
-    /// Refreshes a bank's authors that have an expired grant: all of them, or one page if paging is
-    /// enabled.
+    /// Re-evaluates a bank's authors that have an expired grant: all of them, or one batch if
+    /// batching is enabled.
     pub(super) fn lapse_bank(&mut self, bank: BankNumber, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(bank);
         let due = self.authors_of(bank, |slot| slot.lapses < bank_time);
@@ -64,9 +65,9 @@ impl Replica {
         self.lapse_page(shelf)
     }
 
-    /// Enables paged expiry: a new bulletin refreshes only one page of the authors whose grants
-    /// expire, and the caller continues with [`Replica::lapse_page`]. After an outage, a large bank
-    /// can have more changes than a store can write atomically.
+    /// Enables batched expiry: when a bank's time advances, only one batch of the authors with
+    /// expired grants is re-evaluated, and the caller continues with [`Replica::lapse_page`]. After
+    /// an outage, a large bank can have more changes than a store can write atomically.
     pub fn lapse_in_pages(&mut self) {
         let times: BTreeMap<BankNumber, u32> =
             self.bulletins.keys().map(|bank| (*bank, self.bank_time(*bank))).collect();
@@ -79,7 +80,8 @@ impl Replica {
         self.lapsing.as_ref().is_some_and(|due| !due.is_empty())
     }
 
-    /// Refreshes the next page of authors with expired grants, and returns the changes to persist.
+    /// Re-evaluates the next batch of authors with expired grants, and returns the changes to
+    /// persist.
     pub fn lapse_page(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
         let Some(due) = &mut self.lapsing else { return Vec::new() };
         let page = due.split_off(due.len().saturating_sub(LAPSES_PER_PAGE));
@@ -123,7 +125,8 @@ impl Replica {
         changes
     }
 
-    /// Deletes an author's grants that reveal its name, except the one that keeps its alert live.
+    /// Deletes an author's grants that reveal its name, except the grant that peers need to accept
+    /// a freeze or double-spend proof against it.
     pub fn forget_names(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let kept = self.alert(&author).next();
         let Some((known, _)) = self.author_mut(&author, shelf) else { return Vec::new() };
@@ -136,7 +139,8 @@ impl Replica {
         changes
     }
 
-    /// Re-evaluates an author against its records and bank time, removing it if nothing remains.
+    /// Re-evaluates an author against its records and the bank's clock, removing it if nothing
+    /// remains.
     pub(super) fn refresh_author(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(author.bank);
         let Some((known, trust)) = self.author_mut(&author, shelf) else { return Vec::new() };

@@ -18,12 +18,12 @@ use core::cell::{Cell, OnceCell};
 /// The per-author data that always stays in memory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Slot {
-    /// The author's digest element, or `None` while it has no effective grant.
+    /// The hash of the author's replicated state, or `None` while it has no valid grant.
     pub(super) element: Option<Hash>,
-    /// Earliest `claim_until` of the author's grants, in Unix seconds. Bulletins up to that time do
-    /// not affect the author.
+    /// Earliest claim deadline of the author's grants, in Unix seconds. The author needs no
+    /// re-evaluation until the bank's clock passes it.
     pub(super) lapses: u32,
-    /// Number of the author's entries in the core.
+    /// Number of the author's fully replicated log entries, which excludes cached ones.
     pub(super) entries: u16,
     /// Whether the author was accessed since the last eviction pass.
     touched: Cell<bool>,
@@ -67,8 +67,8 @@ impl Replica {
         })
     }
 
-    /// Calls `visit` for every author, ordered by position, without caching the states that it
-    /// loads.
+    /// Calls `visit` for every author, ordered by key-space position, without caching the states
+    /// that it loads.
     pub fn for_each_author(&self, shelf: &dyn Shelf, mut visit: impl FnMut(&AuthorId, &Author)) {
         for (author, slot) in self.slots.iter() {
             match slot.resident() {
@@ -160,7 +160,8 @@ impl Replica {
     ) -> Author {
         // Receipts are indexed separately.
         let items = shelf.items(author).into_iter().filter(|bytes| !Item::is_receipt(bytes));
-        // Do not expire grants while loading. Only a refresh may, as it also deletes the items.
+        // Do not expire grants while loading. Only `refresh_author` may, because it also deletes
+        // the stored records.
         let bank_time = self.slots.get(author).map_or(bank_time, |it| bank_time.min(it.lapses));
         Author::from_stored(author, self.is_outside(author), items, trust, bank_time)
     }

@@ -1,5 +1,5 @@
-//! Index of author slots, ordered by position so that a range scan visits only the authors in that
-//! range.
+//! Index of the per-author in-memory records (slots), ordered by key-space position so that a range
+//! scan visits only the authors in that range.
 
 use super::range::{Positions, Range};
 use super::slot::Slot;
@@ -7,7 +7,7 @@ use crate::id::{AuthorId, NetworkId, PublicKey};
 use alloc::collections::BTreeMap;
 use core::ops::RangeInclusive;
 
-/// The slots of all authors, keyed by position.
+/// The in-memory index records (slots) of all authors, keyed by key-space position.
 #[derive(Clone, Debug)]
 pub(super) struct Slots {
     positions: Positions,
@@ -50,12 +50,12 @@ impl Slots {
         self.slots.remove(&place);
     }
 
-    /// Returns all authors, ordered by position.
+    /// Returns all authors, ordered by key-space position.
     pub(super) fn authors(&self) -> impl ExactSizeIterator<Item = &AuthorId> {
         self.slots.keys().map(|(_, author)| author)
     }
 
-    /// Returns all authors and their slots, ordered by position.
+    /// Returns all authors and their slots, ordered by key-space position.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&AuthorId, &Slot)> {
         self.slots.iter().map(|((_, author), slot)| (author, slot))
     }

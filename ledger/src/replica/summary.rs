@@ -1,7 +1,8 @@
 //! Per-author snapshots (summaries) that let a node restart without reading the author's items.
 //!
-//! A summary holds the author's slot, evidence and cached item ids. It is written atomically with
-//! the items that it describes, so the two always agree. Summaries are never sent to peers.
+//! A summary holds the author's index record, its freeze and double-spend status, and the ids of
+//! its cached entries and receipts. It is written atomically with the items that it describes, so
+//! the two always agree. Summaries are never sent to peers.
 
 use super::Replica;
 use super::elements::Evidence;
@@ -68,7 +69,8 @@ impl Replica {
     /// # Errors
     /// Returns a [`DecodeError`] if the summary is malformed. Apply all stored items instead.
     pub fn restore(&mut self, author: AuthorId, summary: &[u8]) -> Result<(), DecodeError> {
-        // If the author has a live alert, the summary ends with that grant's expiry and serial.
+        // For a frozen or double-spending author with an unexpired spending grant, the summary ends
+        // with that grant's expiry and serial number.
         let (summary, grant) = match codec::decode::<Summary>(summary, SUMMARY_BYTES_MAX) {
             Ok(summary) => (summary, None),
             Err(_) => {
@@ -96,8 +98,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Reloads an author from `shelf` and recomputes its slot. Use it when the store may hold items
-    /// that the in-memory state lacks.
+    /// Reloads an author from the item store and recomputes its index record. Use it when the store
+    /// may hold items that the in-memory state lacks.
     pub fn reread(&mut self, author: AuthorId, shelf: &dyn super::Shelf) {
         if let Some(slot) = self.slots.get_mut(&author) {
             slot.unload();

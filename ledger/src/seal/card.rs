@@ -14,8 +14,8 @@ const PLAINTEXT_BYTES: usize = 288;
 /// Size of an encrypted card, in bytes: the IV and the ciphertext.
 pub const SEALED_BYTES: usize = 32 + PLAINTEXT_BYTES;
 
-/// Encrypts an encoded card under the secret that payer and payee share. Returns `None` if the card
-/// is too long.
+/// Encrypts an encoded name card (a bank-verified name) under the secret that payer and payee
+/// share. Returns `None` if the card is too long.
 pub fn seal(network: &NetworkId, shared: &Shared, card: &[u8]) -> Option<[u8; SEALED_BYTES]> {
     let mut sealed = [0; SEALED_BYTES];
     let (head, text) = sealed.split_at_mut(32);
@@ -27,7 +27,8 @@ pub fn seal(network: &NetworkId, shared: &Shared, card: &[u8]) -> Option<[u8; SE
     Some(sealed)
 }
 
-/// Decrypts a card. Returns `None` if it was encrypted under another secret, or altered.
+/// Decrypts a name card (a bank-verified name). Returns `None` if it was encrypted under another
+/// secret, or altered.
 pub fn open(network: &NetworkId, shared: &Shared, sealed: &[u8; SEALED_BYTES]) -> Option<Vec<u8>> {
     let (iv, text) = sealed.split_first_chunk::<32>()?;
     let (iv, mut text) = (Hash(*iv), text.to_vec());
@@ -51,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn card_decryption_rejects_wrong_secret_and_tampering() {
+    fn name_card_decryption_rejects_wrong_secret_and_tampering() {
         let network = NetworkId([1; 32]);
         let [ours, other] = [2, 3].map(|byte| Shared::new([byte; 32]).unwrap());
         let longest = [7; 219 + 1 + crate::limits::NAME_BYTES_MAX];

@@ -1,12 +1,12 @@
-//! Alert sync, which delivers live freezes and double-spend proofs to a peer regardless of its
-//! scope.
+//! Sync of alerts: freezes and double-spend proofs against authors that still have an unexpired
+//! spending grant. Every peer gets them, whatever range of authors it stores.
 //!
-//! Alerts are compared by range sums (`range`), which work for a difference of any size. They are
+//! Alerts are compared by range hashes (`range`), which work for a difference of any size. They are
 //! sent latest expiry first. Each grant directly precedes its freeze or proof, because a partial
 //! replica may otherwise evict the grant before they arrive.
 //!
-//! An earlier release supports only head symbols. It is sent symbols for the live part of the head,
-//! and every live alert if those do not decode.
+//! An earlier release supports only set-reconciliation symbols. It is sent symbols for the bank
+//! records and alerts, and every alert if those do not decode.
 
 use super::message::{Bucket, Message, PER_MESSAGE_MAX};
 use super::range::{self, Differences};
@@ -19,14 +19,16 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-/// Maximum number of alert items per turn, which leaves room for the peer's own records.
+/// Maximum number of freezes, double-spend proofs and accompanying grants per turn. The limit
+/// leaves room for the peer's own records.
 const ALERT_ITEMS_PER_TURN_MAX: usize = ITEMS_PER_TURN_MAX * 3 / 4;
-/// Approximate size of an alert, in bytes.
+/// Approximate size of an alert (a freeze or double-spend proof with its grant), in bytes.
 const ALERT_BYTES: usize = 330;
-/// Maximum number of alerts requested per turn. The next session requests the rest.
+/// Maximum number of alerts (freezes and double-spend proofs) requested per turn. The next session
+/// requests the rest.
 const ALERT_REQUESTS_MAX: usize = 4 * PER_MESSAGE_MAX;
 
-/// The alerts that a session has yet to compare or send.
+/// The freezes and double-spend proofs that a session has yet to compare or send.
 #[derive(Debug, Default)]
 pub(super) struct PendingAlerts {
     ranges: BTreeSet<Range>,
@@ -44,7 +46,8 @@ impl PendingAlerts {
         }
     }
 
-    /// Queues an author's alert, if it has a live one.
+    /// Queues an author's freeze or double-spend proof for sending, unless all its spending grants
+    /// have expired.
     pub(super) fn queue(&mut self, replica: &Replica, author: AuthorId) {
         self.due.extend(replica.alert_until(&author).map(|until| (Reverse(until), author)));
     }
@@ -75,7 +78,8 @@ impl Session {
         Ok(())
     }
 
-    /// Queues every bank's records and every live alert, for a peer whose head does not decode.
+    /// Queues every bank's records and every unexpired freeze and double-spend proof. This is the
+    /// fallback when set reconciliation of those records fails.
     pub(super) fn queue_all_alerts(&mut self, replica: &Replica) {
         for (_, bank) in all_banks(replica) {
             self.queue_head(replica, &Subject::Bank(bank));
@@ -85,9 +89,11 @@ impl Session {
         }
     }
 
-    /// Sends one window of alerts, and returns the number of items sent.
+    /// Sends as many queued freezes and double-spend proofs as this turn allows, and returns the
+    /// number of records sent.
     pub(super) fn send_alerts(&mut self, replica: &Replica, outs: &mut Vec<Out>) -> usize {
-        // Wait for the peer's bank records: a newer bulletin may expire many of these alerts.
+        // Wait for the peer's bank records: a newer bank time may expire many of the queued freezes
+        // and proofs.
         if self.banks.iter().any(|(is_answer, _)| !is_answer) {
             return 0;
         }

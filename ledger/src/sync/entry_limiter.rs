@@ -9,8 +9,8 @@ use crate::replica::author::Refusal;
 use crate::replica::{Replica, Shelf};
 use alloc::collections::BTreeMap;
 
-/// Maximum number of admissible entries accepted per author: a full relay window for each of its
-/// two logs. Any more must be forged, since valid ones would have filled the windows.
+/// Maximum number of plausible entries accepted per author in one session: `CARRY_WINDOW` for each
+/// of its two logs. Any more must be forged, since a replica stores no more than that.
 const ADMISSIBLE_MAX: u32 = 2 * CARRY_WINDOW;
 
 /// Maximum number of entries accepted from authors without a known grant. An honest peer sends the
@@ -24,7 +24,8 @@ const AUTHORS_MAX: usize = 1024;
 #[derive(Debug, Default)]
 pub(super) struct EntryLimiter {
     admissible: BTreeMap<AuthorId, u32>,
-    /// Entries that the author's records do not admit, or that contradict a stored entry.
+    /// Per author, the number of entries that its grants or checkpoint rule out, or that contradict
+    /// a stored entry.
     suspicious: BTreeMap<AuthorId, u32>,
     uncertified: u32,
 }
@@ -52,7 +53,8 @@ impl EntryLimiter {
         }
         let carried = match author.admits(replica.trust(), bank_time, &claim) {
             Ok(()) => true,
-            // Non-contradictory entries that fit the cache are bounded like those of the core.
+            // An entry that contradicts no other and fits in the cache counts towards the normal,
+            // higher limit.
             Err(Refusal::Proven | Refusal::OutOfScope) => {
                 author.displaced_by(replica.trust(), &claim) != Some(claim.id)
             }

@@ -1,5 +1,5 @@
-//! Finite-field arithmetic for coded symbols, modulo the largest prime below 2⁴⁰. Every non-zero
-//! value has an inverse, and each value fits in five bytes.
+//! Finite-field arithmetic for set-reconciliation symbols, modulo the largest prime below 2⁴⁰.
+//! Every non-zero value has an inverse, and each value fits in five bytes.
 
 /// The prime modulus.
 pub(super) const P: u64 = (1 << 40) - 87;

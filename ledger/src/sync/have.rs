@@ -1,4 +1,5 @@
-//! Have-vector comparison, which determines the items that each peer is missing.
+//! Comparison of per-author inventories (have-vectors), which determines the records that each peer
+//! is missing.
 
 use super::keys::Keys;
 use super::message::BankVector;
@@ -16,11 +17,13 @@ use alloc::vec::Vec;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Rank {
     Certificate,
-    /// A grant of a frozen or double-spending author, which the peer needs before the evidence.
+    /// A grant of a frozen or double-spending author, which the peer needs before the freeze or
+    /// proof.
     EvidenceGrant,
     Evidence,
     OwnGrant,
-    /// Precedes the entries, because it may extend their relay window.
+    /// The bank's checkpoint for one of this device's authors. It precedes the entries, because it
+    /// may raise the highest sequence number that the peer accepts.
     OwnCheckpoint,
     OwnEntry,
     Grant,
@@ -84,13 +87,13 @@ impl Serials {
         serials
     }
 
-    /// Returns the bitmap mask for `serial`, if it is within the bitmap's range.
+    /// Returns the bit that represents grant number `serial`, if it is within the bitmap's range.
     fn bit(&self, Serial(serial): Serial) -> Option<u64> {
         1u64.checked_shl(u32::from(self.top.checked_sub(serial)?))
     }
 
-    /// Returns whether the grant is known to be missing. Serials below the bitmap's range are
-    /// unknown, and yield `false`.
+    /// Returns whether the grant is known to be missing. Serial numbers below the bitmap's range
+    /// are unknown, and yield `false`.
     fn lacks(&self, serial: Serial) -> bool {
         match self.bit(serial) {
             _ if serial == Serial::ENROLMENT => !self.enrolled,
@@ -155,7 +158,7 @@ fn queue_grants(
     }
 }
 
-/// The result of comparing a peer's have-vector with the local state.
+/// The result of comparing a peer's inventory of one author with the local state.
 #[derive(Debug, Default)]
 pub(super) struct VectorDiff {
     /// Items that the peer lacks.
@@ -179,7 +182,7 @@ pub(super) fn compare(
     let ours = author_inventory(author, keys);
     compare_records(author, id, &ours, theirs, own, &mut compared);
     if theirs.proven || ours.proven {
-        return compared; // A proven double spender's entries sync through the cache.
+        return compared; // A proven double spender's entries are exchanged later, with the cached records.
     }
     // Ignore a revoked checkpoint.
     let decided = author.checkpoint_in_effect(trust).map_or(0, |held| held.undecided_from());
@@ -191,7 +194,8 @@ pub(super) fn compare(
             lacking.filter(|(_, sequence)| ours.is_none_or(|ours| !ours.holds(*sequence)));
         lacking.fold(0, |bits, (bit, _)| bits | 1 << bit)
     };
-    // The peer's runs already exclude entries that its newer checkpoint has decided.
+    // The peer's inventory already excludes entries that its newer checkpoint shows as processed by
+    // the bank.
     compared.want.money = wanted(Class::Money, decided);
     compared.want.documents = wanted(Class::Document, 0);
     compared.awaits_checkpoint = checkpoint_version(theirs) > checkpoint_version(&ours);
@@ -221,14 +225,15 @@ fn compare_records(
         want.enrolment = theirs.serials.enrolled && !ours.serials.enrolled;
         let before = due.len();
         queue_grants(author, id, own, barred, |serial| theirs.serials.lacks(serial), due);
-        // The grants differ but the serials do not: the bank signed two grants with one serial, or
-        // left gaps too wide for the bitmap. Exchange all and let the merge rule decide.
+        // The grants differ but their serial numbers do not: the bank signed two grants with one
+        // number, or left gaps too wide for the bitmap. Exchange all and let the merge rule choose.
         if due.len() == before && want.serials == 0 && !want.enrolment {
             queue_grants(author, id, own, barred, |_| true, due);
             want.grants = true;
         }
     }
-    // If the versions are equal but the tags differ, both sides send their checkpoint.
+    // If the checkpoint versions are equal but their hashes differ, both sides send their
+    // checkpoint.
     if ours.checkpoint != theirs.checkpoint {
         let (mine, other) = (checkpoint_version(ours), checkpoint_version(theirs));
         due.extend((mine >= other && mine.is_some()).then_some(queued_checkpoint(id, own)));
@@ -240,12 +245,13 @@ fn compare_records(
     }
 }
 
-/// Returns the certificate and number of an inventory's checkpoint.
+/// Returns the version of the checkpoint in an inventory: its signing certificate's number, then
+/// its own number.
 pub(super) fn checkpoint_version(held: &AuthorInventory) -> Option<(u16, u32)> {
     held.checkpoint.map(|(certificate, number, _)| (certificate, number))
 }
 
-/// Appends to `due` the core entries that the peer lacks.
+/// Appends to `due` the author's log entries that the peer lacks.
 pub(super) fn queue_missing_entries(
     author: &Author,
     id: AuthorId,
@@ -260,8 +266,8 @@ pub(super) fn queue_missing_entries(
     for claim in &author.carried() {
         let sequence = claim.sequence();
         let run = theirs.run(claim.kind.class());
-        // A different tag at the end of a run means a conflicting entry. Sending ours lets the peer
-        // build the double-spend proof.
+        // A different hash at the end of a run of consecutive entries means a conflicting entry.
+        // Sending ours lets the peer build the double-spend proof.
         let same = run
             .filter(|run| run.holds(sequence))
             .is_some_and(|run| run.tag(sequence).is_none_or(|tag| tag == keys.tag(&claim.id)));
@@ -320,7 +326,7 @@ pub(super) fn queue_wanted_items(
     }
 }
 
-/// The parts of a sent have-vector that are needed to interpret the peer's request bitmaps.
+/// The parts of a sent author inventory that are needed to interpret the peer's request bitmaps.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SentVector {
     pub(super) author: AuthorId,

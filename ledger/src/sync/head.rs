@@ -1,5 +1,5 @@
-//! Priority sync of the head: bank records, freezes and proofs. These are sent before, and
-//! separately from, the authors' have-vectors.
+//! Priority sync of bank records, freezes and double-spend proofs (together, the "head"). These are
+//! sent before, and separately from, the authors' other records.
 
 use super::Session;
 use super::have::{Rank, queue_missing_bank_records};
@@ -14,7 +14,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 impl Session {
-    /// Returns the digest elements that this session's head symbols encode.
+    /// Returns the state hashes that this session reconciles first: those of the banks and,
+    /// depending on `HeadMode`, of freezes and double-spend proofs.
     pub(super) fn head<'a>(
         &self,
         replica: &'a Replica,
@@ -33,7 +34,7 @@ impl Session {
         replica.bank_elements().chain(evidence)
     }
 
-    /// Queues a bank's records or an author's live alert.
+    /// Queues a bank's records, or an author's freeze or double-spend proof unless it has expired.
     pub(super) fn queue_head(&mut self, replica: &Replica, subject: &Subject) {
         match *subject {
             Subject::Author(author) => self.alerts.queue(replica, author),
@@ -46,8 +47,8 @@ impl Session {
         }
     }
 
-    /// Queues a bank's records, or an author's freeze and proof, as the session's head mode
-    /// requires.
+    /// Queues a bank's records, or an author's freeze and double-spend proof, according to the
+    /// session's `HeadMode`.
     pub(super) fn queue_head_subject(
         &mut self,
         replica: &Replica,
@@ -75,7 +76,8 @@ impl Session {
         self.queue_items(due);
     }
 
-    /// Queues the subjects that the peer requested by tag. Returns the number of subjects examined.
+    /// Queues the priority records of the banks and authors that the peer requested by short id.
+    /// Returns the number of banks and authors examined.
     pub(super) fn handle_head_ask(
         &mut self,
         tags: &BTreeSet<u64>,

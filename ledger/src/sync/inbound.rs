@@ -19,8 +19,8 @@ use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Number of head symbols after which a peer of an earlier release is sent every live alert
-/// instead.
+/// Number of set-reconciliation symbols after which a peer of an earlier release is instead sent
+/// every unexpired freeze and double-spend proof.
 const LIVE_HEAD_SYMBOLS_MAX: usize = 512;
 
 impl Session {
@@ -89,7 +89,7 @@ impl Session {
                 let looks = self.handle_head_ask(&tags.into_iter().collect(), replica, shelf);
                 self.charge_work(looks)?;
             }
-            // A filtered peer is treated as if the local cache were empty.
+            // A peer that may see only its own records is treated as if the local cache were empty.
             Message::Cache(tags) if self.filter().is_some() => self.ask_for_cached(tags.iter()),
             Message::CacheAsk(_) if self.filter().is_some() => {}
             Message::Cache(tags) => {
@@ -152,7 +152,7 @@ impl Session {
         let whole = self.whole(replica);
         if let Stream::Core(range) = stream {
             if whole.and_then(|whole| whole.and(&range)) != Some(range) {
-                return Ok(()); // The peer sent these before it received our scope.
+                return Ok(()); // The peer sent these symbols before it learnt which range of authors we reconcile.
             }
             self.core_symbols_received = true;
         } else if self.head_mode() == HeadMode::Live && self.terms.has_sent_alerts {
@@ -165,7 +165,8 @@ impl Session {
         let mut receiver = core::mem::take(&mut self.receiver);
         let outcome = receiver.receive_symbols(whole, stream, start, symbols, |count| {
             let (ours, looked) = self.stream_symbols(replica, stream, count);
-            // Each message decodes the whole stream again, so charge for all its symbols.
+            // Each message causes the whole stream to be decoded again, so charge the work budget
+            // for all its symbols.
             looks += looked + count as u64;
             ours
         });
@@ -185,7 +186,8 @@ impl Session {
         }
     }
 
-    /// Queues have-vectors, items or requests for the subjects that the decoded symbols identify.
+    /// Queues inventories, records or requests for the banks and authors that set reconciliation
+    /// found to differ.
     fn handle_differences(
         &mut self,
         stream: Stream,
@@ -198,7 +200,7 @@ impl Session {
         if found.is_empty() {
             return;
         }
-        // Whether the peer holds the subject, or `None` if the decoded state tag is invalid.
+        // Whether the peer has this bank or author, or `None` if the decoded state hash is invalid.
         let peer_holds = |delta: i64, ours: u32| match u32::try_from(delta + i64::from(ours)) {
             Ok(0) => Some(false),
             Ok(_) => Some(true),
@@ -285,7 +287,7 @@ impl Session {
         }))
     }
 
-    /// Returns the positions of this device's own authors that have core entries to send.
+    /// Returns the key-space positions of this device's own authors that have log entries to send.
     pub(super) fn own_positions(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<u64> {
         let sends = |id: &&AuthorId| {
             replica.peek(id, shelf).is_some_and(|known| known.entries().next().is_some())
@@ -309,8 +311,8 @@ impl Session {
                 by_tag.insert(vector.author, (index, vector));
             }
         }
-        // A filtered peer must give a narrow range for a hidden author. Otherwise it could force a
-        // scan of a large bank's entire core.
+        // A peer that may see only its own records must give a narrow key range for any other
+        // author. Otherwise it could force a scan of all of a large bank's authors.
         let searched = match self.filter().filter(|_| range.bits() < OUTSIDE_BITS) {
             Some(filter) => range.and(&filter.shown),
             None => Some(range),
@@ -329,9 +331,10 @@ impl Session {
             let own = self.config.own.contains(id);
             let compared = have::compare(replica.trust(), &author, *id, &self.keys, &theirs, own);
             if self.is_hidden(position) {
-                // Request the first and last entry of each run, even if stored or decided. The
-                // first entitles the peer to the outcomes, and the last reveals a double spend.
-                // Requesting every entry would let a payer exhaust a relay's data budget.
+                // Request the first and last entry that the peer holds of each log, even if already
+                // stored or settled. The first entitles the peer to the settlement outcomes, and
+                // the last reveals a double spend. Requesting every entry would let a payer exhaust
+                // a relay's data budget.
                 let ends = |run: &Option<Run>| run.as_ref().map_or(0, Run::first_and_last);
                 let money = compared.want.money | ends(&theirs.money);
                 let documents = compared.want.documents | ends(&theirs.documents);
@@ -350,7 +353,8 @@ impl Session {
                 self.add_work(Work::Lacking(*id, theirs), *id);
             }
         }
-        // The remaining vectors are for unknown authors. Request everything if in scope.
+        // The remaining inventories are for unknown authors. Request everything if the replica
+        // stores their key range.
         if replica.scope().and(&range).is_some() {
             for (index, vector) in by_tag.into_values() {
                 self.wants.extend(vector.held.map(|theirs| have::want_all(&theirs, index)));
@@ -361,7 +365,7 @@ impl Session {
 
     fn handle_wants(&mut self, wants: &[Want]) {
         for want in wants {
-            // Serve at most one request per vector.
+            // Serve at most one request per inventory sent.
             let sent = self.sent_vectors.get_mut(usize::from(want.index)).and_then(Option::take);
             if let Some(told) = sent {
                 self.add_work(Work::Wanted(*want, told), told.author);
@@ -400,7 +404,8 @@ impl Session {
         self.queue_items(due);
     }
 
-    /// Returns the first `count` local symbols of a stream, and the number of subjects examined.
+    /// Returns the first `count` local set-reconciliation symbols of a stream, and the number of
+    /// banks and authors examined.
     pub(super) fn stream_symbols(
         &self,
         replica: &Replica,

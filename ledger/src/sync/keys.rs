@@ -14,7 +14,8 @@ pub(super) struct Keys {
     pub(super) responder: [u8; 32],
     short: [u8; 32],
     tag: [u8; 32],
-    /// Position at which the scan over ranges starts. It differs for every connection.
+    /// Key-space position at which the scan over ranges of authors starts. It differs for every
+    /// connection.
     pub(super) start: u64,
 }
 
@@ -40,7 +41,8 @@ impl Keys {
         1 + keyed_hash_u64(&self.short, &author.to_bytes()) % (P - 1)
     }
 
-    /// Maps a subject and its state hash to the pair of tags that coded symbols sum.
+    /// Maps a bank or author and its state hash to the pair of short hashes that set reconciliation
+    /// uses.
     pub(super) fn element(&self, subject: &Subject, state: &Hash) -> Element {
         let author = match subject {
             Subject::Author(author) => self.author(author),
@@ -49,7 +51,7 @@ impl Keys {
         Element { author, state: self.state(state) }
     }
 
-    /// Returns the non-zero 32-bit tag of a state hash.
+    /// Returns a state hash shortened to a non-zero 32-bit value with the session's key.
     pub(super) fn state(&self, state: &Hash) -> u32 {
         self.tag(state).max(1)
     }

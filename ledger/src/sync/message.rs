@@ -14,11 +14,11 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum size of a session message other than an item, in bytes.
+/// Maximum size of a control message (one that carries no record), in bytes.
 pub const MESSAGE_BYTES_MAX: usize = 60 * 1024;
 /// Number of child ranges into which a range is split.
 pub(super) const FAN_OUT: usize = 16;
-/// Prefix bits that each split adds.
+/// Number of bits by which a child range's prefix is longer than its parent's.
 pub(super) const FAN_BITS: u8 = 4;
 /// Maximum number of elements that are listed for a range instead of splitting it.
 pub(super) const LIST_MAX: usize = 16;
@@ -26,50 +26,55 @@ pub(super) const LIST_MAX: usize = 16;
 pub(super) const LIST_ACCEPTED_MAX: usize = 64;
 /// Maximum number of values in one message. With the size limit, it bounds the work per message.
 pub(super) const PER_MESSAGE_MAX: usize = 2048;
-/// Maximum number of the sender's own authors whose positions an estimate lists.
+/// Maximum number of the sender's own authors whose key-space positions an `Estimate` lists.
 pub(super) const OWN_NAMED_MAX: usize = 4;
 
 /// The tag byte of a message that carries one item. Such messages are also valid outside a session.
 pub const TAG_ITEM: u8 = 5;
 
-/// The core and head digests in a session's opening message.
+/// The two digests in a session's opening message: one of all replicated state (`core`), and one of
+/// bank records, freezes and double-spend proofs (`head`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SaltedDigests {
     pub(super) core: [u8; 6],
-    /// Two bytes suffice: after a chance collision, freezes and proofs still sync with the core.
+    /// Digest of bank records, freezes and double-spend proofs. Two bytes suffice: after a chance
+    /// collision, they still sync with the rest of the state.
     pub(super) head: [u8; 2],
 }
 
 /// Opening flag: reconcile even if the digests are equal.
 pub(super) const OPEN_FORCE: u8 = 1;
-/// Flag in an opening or its reply: the sender supports alert sync. The following flags are valid
-/// only with this one.
+/// Flag in an opening message or its reply: the sender can sync freezes and double-spend proofs
+/// separately from other records. The following flags are valid only with this one.
 pub(super) const FLAG_ALERTS: u8 = 2;
-/// The sender is a gateway.
+/// Session flag: the sender is a bank's gateway.
 pub(super) const FLAG_GATEWAY: u8 = 4;
-/// The sender filters its records, and sends only those that concern the peer.
+/// Session flag: the sender sends only the records that concern the peer.
 pub(super) const FLAG_FILTERS: u8 = 8;
-/// The sender supports the exchange of village ids.
+/// Session flag: the sender supports exchanging the ids of villages (named groups of nodes that
+/// replicate each other's records).
 pub(super) const FLAG_VILLAGES: u8 = 16;
-/// The sender belongs to a named village.
+/// Session flag: the sender belongs to a village (a named group of nodes that replicate each
+/// other's records).
 pub(super) const FLAG_NAMED: u8 = 32;
 
-/// The set that a stream of coded symbols encodes.
+/// The set that a stream of set-reconciliation symbols encodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stream {
     /// The banks' records, and all freezes and double-spend proofs.
     Head,
-    /// The core state of the authors in a range.
+    /// The replicated state of the authors in a key range.
     Core(Range),
 }
 
-/// Reserved prefix length that denotes the head stream.
+/// Reserved value of a range's prefix length that denotes `Stream::Head` on the wire.
 const HEAD: u8 = 0xff;
-/// Reserved prefix length that marks an alert sync message. It is sent only to a peer that has set
-/// [`FLAG_ALERTS`].
+/// Reserved value of a range's prefix length that marks a message for the separate sync of freezes
+/// and double-spend proofs. It is sent only to a peer that has set [`FLAG_ALERTS`].
 const ALERT_SYNC: u8 = 0xfe;
 
-/// A range of author positions, described by its elements or the sums of its child ranges.
+/// A range of the author key space, described by its elements or by the hash sums of its child
+/// ranges.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Bucket {
     pub(super) range: Range,
@@ -90,17 +95,17 @@ impl Bucket {
 pub(super) enum Content {
     /// The fingerprint of each child range.
     Children([u64; FAN_OUT]),
-    /// The author tag and state tag of every element in the range, by ascending author tag.
+    /// The short id and short state hash of every author in the range, by ascending id.
     Elements(Vec<(u64, u32)>),
 }
 
-/// A peer's inventory of one bank's certificates and bulletin.
+/// A peer's inventory of one bank's certificates and latest bulletin (periodic signed status).
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(super) struct BankVector {
     pub(super) bank: BankNumber,
-    /// Certificate numbers and short tags of their ids.
+    /// The number and short hash of each certificate.
     pub(super) certificates: List<(u16, u32), CERTIFICATES_PER_BANK_MAX>,
-    /// The bulletin's certificate, epoch and short tag.
+    /// The signing certificate's number, own number and short hash of the bank's latest bulletin.
     pub(super) bulletin: Option<(u16, u32, u32)>,
 }
 
@@ -118,9 +123,11 @@ pub(super) struct Banks {
 pub(super) enum Turn {
     /// The session continues with the peer's turn.
     More,
-    /// Like `More`, but the sender has a large backlog and wants no new symbol streams yet.
+    /// Like `More`, but the sender has a large backlog and wants no new set-reconciliation streams
+    /// yet.
     Busy,
-    /// The sender sent nothing in this turn and has nothing pending. Carries its core digest.
+    /// The sender sent nothing in this turn and has nothing pending. Carries the digest of its
+    /// replicated state.
     Finished([u8; 6]),
 }
 
@@ -131,44 +138,48 @@ pub(super) enum Message {
     Open(SaltedDigests),
     /// Tag 2: the opening digests with flags. More messages follow until the turn ends.
     OpenMore(u8, SaltedDigests),
-    /// Tag 3: have-vectors of differing authors, all in one range.
+    /// Tag 3: inventories of the authors whose state differs, all in one key range.
     Have(Range, Vec<Vector>),
     /// Tag 4: the end of a turn.
     Turn(Turn),
     /// Tag 5: one encoded item.
     Item(Vec<u8>),
-    /// Tag 6: consecutive coded symbols of a stream, with the index of the first.
+    /// Tag 6: consecutive set-reconciliation symbols of a stream, with the index of the first.
     Symbols(Stream, u16, Vec<Symbol>),
-    /// Tag 7: a request for more symbols, with the number received so far.
+    /// Tag 7: a request for more set-reconciliation symbols, with the number received so far.
     More(Stream, u16, Option<Box<Estimate>>),
-    /// Tag 8: tags of cached items that the sender offers.
+    /// Tag 8: short hashes of the cached entries and receipts that the sender offers.
     Cache(List<u64, PER_MESSAGE_MAX>),
-    /// Tag 9: tags of offered items that the sender requests.
+    /// Tag 9: short hashes of the offered entries and receipts that the sender requests.
     CacheAsk(List<u64, PER_MESSAGE_MAX>),
-    /// Tag 10: requests for items listed in the peer's have-vectors.
+    /// Tag 10: requests for records listed in the peer's per-author inventories.
     Wants(Vec<Want>),
-    /// Tag 11: range descriptions, the fallback when symbols do not decode.
+    /// Tag 11: hashes of key ranges, the fallback when set-reconciliation symbols do not decode.
     Ranges(Vec<Bucket>),
-    /// Tag 11 with the alert sync marker: range descriptions of live alerts.
+    /// Tag 11 with the `ALERT_SYNC` marker: hashes of the unexpired freezes and double-spend
+    /// proofs, by key range.
     AlertRanges(Vec<Bucket>),
     /// Tag 12: inventories of bank records.
     Banks(Banks),
-    /// Tag 13: tags of the banks and authors whose records, freezes or proofs the sender requests.
+    /// Tag 13: short ids of the banks whose records, and of the authors whose freezes or
+    /// double-spend proofs, the sender requests.
     HeadAsk(Vec<u64>),
     /// Tag 14: the range of authors that the sender reconciles.
     Scope(Range),
-    /// Tag 14 with the alert sync marker: the responder's flags.
+    /// Tag 14 with the `ALERT_SYNC` marker: the responder's capability flags.
     Flags(u8),
     /// Tag 15: the responder's reply when the opening digest matches its own, which ends the
     /// session.
     Equal([u8; 2]),
 }
 
-/// Data that lets the peer estimate the size of the difference and split it into ranges.
+/// Data that lets the peer estimate how many authors differ between the replicas, and split them
+/// into ranges.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Estimate {
     pub(super) sketch: Sketch,
-    /// The top 16 bits of the positions of the sender's own authors, whose ranges are sent first.
+    /// The top 16 bits of the key-space positions of the sender's own authors, whose ranges are
+    /// sent first.
     pub(super) own: Vec<u16>,
 }
 

@@ -1,7 +1,8 @@
-//! Exchange of cached items, the last phase of a sync session.
+//! The last phase of a sync session: exchange of the best-effort cache (receipts, and entries that
+//! are not fully replicated).
 //!
-//! An item counts as offered on a link only once the peer holds it or has had a chance to examine
-//! it. All other items are offered again.
+//! A record counts as offered on a link only once the peer holds it or has had a chance to examine
+//! it. All other records are offered again.
 
 use super::have::Rank;
 use super::message::Message;
@@ -14,15 +15,15 @@ use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-/// Prefix length of the range sent with an out-of-scope author's have-vector, which tells the peer
-/// where to find that author.
+/// Prefix length, in bits, of the key range sent with the inventory of an author that is outside
+/// the reconciled range. It tells the peer where to look that author up.
 pub(super) const OUTSIDE_BITS: u8 = 16;
 
-/// Cached items sent per author in each round-robin pass. A peer verifies this many
+/// Number of cached records sent per author in each round-robin pass. A peer verifies this many
 /// unconditionally.
 const ITEMS_PER_ROUND: u32 = PROVEN_VERIFICATIONS_PER_SESSION_MAX;
 
-/// Cached items that this session has offered but not sent.
+/// Keys of the cached records that this session has offered to the peer but not sent.
 #[derive(Debug, Default)]
 pub(super) struct Offers(BTreeSet<Key>);
 
@@ -33,8 +34,8 @@ impl Offers {
 }
 
 impl Session {
-    /// Ends the session, and returns the cached items offered on this link so far. Pass them to the
-    /// next session as [`super::Config::offered`].
+    /// Ends the session, and returns the keys of the cached entries and receipts offered on this
+    /// link so far. Pass them to the next session as [`super::Config::offered`].
     pub fn into_offered(self) -> BTreeSet<Key> {
         let mut offered = self.config.offered;
         while offered.len() > CACHE_OFFERED_MAX {
@@ -43,19 +44,21 @@ impl Session {
         offered
     }
 
-    /// Disables this session's offer of cached items, for a peer that receives them another way.
+    /// Stops this session from offering cached entries and receipts, for a peer that receives them
+    /// another way.
     pub fn offer_no_cache(&mut self) {
         self.offers.get_or_insert_default();
     }
 
-    /// Replaces this session's offer of the whole cache with the entries of `authors`, in scope or
-    /// not, and the items in `cached`. Call it before the core is reconciled.
+    /// Makes this session offer only the entries of `authors` and the records in `cached`, instead
+    /// of the whole cache. The authors may be outside the reconciled range. Call it before the main
+    /// reconciliation ends.
     pub fn offer_only(&mut self, authors: Vec<AuthorId>, cached: Vec<(Key, Hash)>) {
         self.chosen = Some((authors, cached));
     }
 
     /// Reports that the caller skipped an [`Out::SendItem`], for example to stay within a data
-    /// budget. A cached item will be offered again.
+    /// budget. If the record is from the best-effort cache, it will be offered again.
     pub fn not_sent(&mut self, key: &Key) {
         self.config.offered.remove(key);
         self.forget_offer(key);
@@ -100,8 +103,9 @@ impl Session {
             None => (Vec::new(), self.choose_cached(replica)),
         };
         self.offers = Some(Offers(fresh.iter().map(|(key, _)| *key).collect()));
-        // Entries cached here for being out of scope are core entries at other nodes, so offer them
-        // by have-vector. Those that dispute a checkpoint are still offered by tag.
+        // Entries cached only because their author is outside this replica's range are fully
+        // replicated at other nodes, so offer them in per-author inventories. Those that conflict
+        // with a bank checkpoint are still offered by hash.
         let outside = fresh.iter().filter_map(|(key, _)| match key {
             Key::Entry(author, _) => Some(*author),
             _ => None,
@@ -121,9 +125,9 @@ impl Session {
         self.send_in_messages(tags, |_| 8, outs, message);
     }
 
-    /// Selects up to `CACHE_OFFERS_MAX` cached items not yet offered on this link: this device's
+    /// Selects up to `CACHE_OFFERS_MAX` cached records not yet offered on this link: this device's
     /// own first, then those after the last one offered. The first session starts at a
-    /// pseudo-random offset, so that brief connections carry different items.
+    /// pseudo-random offset, so that brief connections carry different records.
     fn choose_cached(&mut self, replica: &Replica) -> Vec<(Key, Hash)> {
         let offered = &self.config.offered;
         let fresh = replica.cached().filter(|(key, _)| !offered.contains(key));
@@ -190,15 +194,16 @@ impl Session {
         self.charge_work(entries.len() as u64)?;
         for (author, asked) in entries {
             let Some(known) = replica.peek(&author, shelf) else { continue };
-            // If the proof is new in this session, its entries used up the peer's verification
-            // quota.
+            // If the double-spend proof was exchanged in this session, its entries have used up the
+            // peer's signature-verification quota for this author.
             let is_fresh = self.evidence_sent.contains(&Key::Proof(author));
             let by_use = known.cached_by_use().into_iter();
             let by_use = by_use.filter(|(_, claim)| asked.contains(&claim.id));
             for (place, (before, claim)) in (0..).zip(by_use) {
                 let key = Key::Entry(author, claim.id);
                 // The peer verifies only `ITEMS_PER_ROUND` contradictory entries per author. Beyond
-                // those, send only entries that may be uncontested, and offer them again later.
+                // those, send only entries that may precede the double spend, and offer them again
+                // later.
                 if place >= ITEMS_PER_ROUND || is_fresh {
                     self.forget_offer(&key);
                 }

@@ -18,12 +18,13 @@ use crate::sort::OrderBy;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-/// Number of items expanded from the work queue at once, so that they can be sent in priority
-/// order.
+/// Number of records moved from the per-author work queue to the send queue at once, so that they
+/// can be sorted by priority.
 const EXPANSION_BATCH_ITEMS: usize = 512;
 
 impl Session {
-    /// Sends the pending messages and one window of items, then ends the turn.
+    /// Sends the pending control messages and as many records as the send window allows, then ends
+    /// the turn.
     pub(super) fn send_turn(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let before = outs.len();
         let may_start_streams = !self.peer_busy && !self.is_busy();
@@ -49,8 +50,8 @@ impl Session {
         self.request_more_symbols(replica, shelf, outs);
         self.send_ranges(replica, outs);
         self.send_alert_ranges(replica, outs);
-        // Start new symbol streams only once some items have been transferred, or none are
-        // expected, so that a brief connection still makes progress.
+        // Start new set-reconciliation streams only once some records have been transferred, or
+        // none are expected, so that a brief connection still makes progress.
         self.send_symbols(
             may_start_streams && (self.made_progress || !leads_to_items),
             replica,
@@ -134,12 +135,14 @@ impl Session {
     fn send_items(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
         let (mut bytes, mut items, mut has_alerts) = (0, 0, true);
         while bytes < self.window && items < ITEMS_PER_TURN_MAX {
-            // Alerts are sent right after the certificates, and have a separate byte budget.
+            // Freezes and double-spend proofs are sent right after the certificates, and have a
+            // separate byte budget.
             let is_certificate = |(rank, ..): &QueuedItem| *rank == Rank::Certificate;
             if !self.due.first().is_some_and(is_certificate) && core::mem::take(&mut has_alerts) {
                 items += self.send_alerts(replica, outs);
             }
-            // Send cached items last, since other items may include their authors' grants.
+            // Send records from the best-effort cache last, since the other records may include
+            // grants that they depend on.
             if self.due.first().is_none_or(|(rank, ..)| *rank == Rank::Cache) {
                 self.expand_work(replica, shelf);
             }

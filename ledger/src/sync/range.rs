@@ -2,8 +2,9 @@
 //! splitting those that differ. This fallback is stateless and terminates for a difference of any
 //! size.
 //!
-//! It follows Meyer, "Range-Based Set Reconciliation" (2023). A range's sum is the sum of its wide
-//! tags. Tags are keyed with the link's handshake hash, so collisions cannot be precomputed.
+//! It follows Meyer, "Range-Based Set Reconciliation" (2023). A range's sum adds up the 64-bit
+//! hashes of its members. The hashes are keyed with the link's handshake hash, so collisions cannot
+//! be precomputed.
 
 use super::keys::Keys;
 use super::message::{Bucket, Content, FAN_BITS, FAN_OUT, LIST_MAX};
@@ -15,7 +16,8 @@ use alloc::vec::Vec;
 /// Maximum number of elements that are listed for a range instead of splitting it.
 pub(super) const LISTED: usize = LIST_MAX;
 
-/// An iterator over the position, author and digest element of each set member, by position.
+/// An iterator over the key-space position, id and state hash of each author in a set, ordered by
+/// position.
 pub(super) trait Members<'a>: Iterator<Item = (u64, &'a AuthorId, &'a Hash)> {}
 
 impl<'a, T: Iterator<Item = (u64, &'a AuthorId, &'a Hash)>> Members<'a> for T {}
@@ -25,7 +27,8 @@ impl<'a, T: Iterator<Item = (u64, &'a AuthorId, &'a Hash)>> Members<'a> for T {}
 pub(super) struct Differences {
     /// Child ranges whose sums differ, to be compared next.
     pub(super) ranges: Vec<Range>,
-    /// Tags of the authors whose state differs. The id is `None` if only the peer has the author.
+    /// Short ids of the authors whose state differs, each with its full id, or `None` if only the
+    /// peer has the author.
     pub(super) differing: Vec<(u64, Option<AuthorId>)>,
     /// Authors that the peer lacks.
     pub(super) lacking: Vec<AuthorId>,
@@ -86,7 +89,7 @@ fn sums<'a>(members: impl Members<'a>, keys: &Keys, range: &Range) -> [u64; FAN_
     sums
 }
 
-/// Returns the author tag, state tag and id of each member, by ascending author tag.
+/// Returns the short id, short state hash and full id of each author, by ascending short id.
 fn elements<'a>(members: impl Members<'a>, keys: &Keys) -> Vec<(u64, u32, AuthorId)> {
     let of = |(_, author, element): (_, &AuthorId, _)| {
         (keys.author(author), keys.state(element), *author)
@@ -97,7 +100,7 @@ fn elements<'a>(members: impl Members<'a>, keys: &Keys) -> Vec<(u64, u32, Author
     elements
 }
 
-/// Compares two lists, both sorted by author tag, in one merge pass.
+/// Compares two lists, both sorted by short author id, in one merge pass.
 fn compare_elements(ours: &[(u64, u32, AuthorId)], theirs: &[(u64, u32)], into: &mut Differences) {
     let mut ours = ours.iter().peekable();
     for (author, state) in theirs {

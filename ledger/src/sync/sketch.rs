@@ -1,8 +1,8 @@
 //! Set-difference estimation. Comparing two sketches gives the approximate number of differing
-//! subjects, so that symbols can be sent in independently decodable ranges.
+//! elements, so that set reconciliation can be split into independently decodable ranges.
 //!
-//! Half of the subjects hash to the first level, a quarter to the second, and so on (Flajolet and
-//! Martin, 1985). Each level has 32 cells that sum their subjects' states. On a level with about as
+//! Half of the elements hash to the first level, a quarter to the second, and so on (Flajolet and
+//! Martin, 1985). Each level has 32 cells that sum their elements' states. On a level with about as
 //! many differences as cells, the fraction of equal cells gives the estimate (linear counting:
 //! Whang, Vander-Zanden and Taylor, 1990).
 
@@ -13,7 +13,8 @@ const CELLS: usize = 32;
 /// Size of a sketch, in bytes.
 pub(super) const SKETCH_BYTES: usize = LEVELS * CELLS;
 
-/// Minimum number of equal cells on a level for a reliable estimate.
+/// Minimum number of cells on one level that must be equal in both sketches for a reliable
+/// estimate.
 const EQUAL_MIN: usize = 8;
 
 /// Lookup table of `CELLS · ln(CELLS / equal)` in sixteenths, for `equal` from 8 to 32.
@@ -22,7 +23,7 @@ const COUNTS: [u32; CELLS - EQUAL_MIN + 1] = [
     87, 68, 50, 33, 16, 0,
 ];
 
-/// The cell sums of one set, level by level.
+/// A compact summary of a set for estimating differences: its cell sums, level by level.
 pub(super) type Sketch = [u8; SKETCH_BYTES];
 
 /// Computes the sketch of a set.
@@ -38,7 +39,7 @@ pub(super) fn sketch(elements: impl Iterator<Item = Element>) -> Sketch {
     sums
 }
 
-/// Estimates the number of subjects that differ between two sketched sets.
+/// Estimates the number of elements that differ between two sets, from their sketches.
 pub(super) fn estimate(ours: &Sketch, theirs: &Sketch) -> u64 {
     let mut sixteenths = 0;
     for (level, (ours, theirs)) in ours.chunks(CELLS).zip(theirs.chunks(CELLS)).enumerate().rev() {

@@ -1,10 +1,10 @@
-//! Symbol streams: scheduling of outgoing symbols, and buffering of incoming symbols until they
-//! decode.
+//! Streams of set-reconciliation symbols: scheduling of outgoing symbols, and buffering of incoming
+//! symbols until they decode.
 //!
-//! If few authors differ, one stream covers the whole core. Otherwise the core is split into ranges
-//! that decode and transfer independently. Each turn starts more of them, so even a brief
-//! connection makes progress. Ranges with the node's own authors go first, and the rest start at an
-//! offset that changes with every connection.
+//! If few authors differ, one stream covers all of them. Otherwise the author key space is split
+//! into ranges that decode and transfer independently. Each turn starts more of them, so even a
+//! brief connection makes progress. Ranges with the node's own authors go first, and the rest start
+//! at an offset that changes with every connection.
 
 use super::SYMBOLS_PER_TURN_MAX;
 use super::message::Stream;
@@ -13,9 +13,11 @@ use crate::replica::range::Range;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-/// Number of core symbols in the first message. They decode ten differing authors 97 % of the time.
+/// Number of set-reconciliation symbols first sent for the authors' state. They identify ten
+/// differing authors 97 % of the time.
 pub(super) const INITIAL_CORE_SYMBOLS: usize = 28;
-/// Number of head symbols in the first message.
+/// Number of set-reconciliation symbols first sent for bank records, freezes and double-spend
+/// proofs.
 pub(super) const INITIAL_HEAD_SYMBOLS: usize = 8;
 /// Largest estimated difference, in authors, that one stream handles. Larger ones are split.
 const UNSPLIT_DIFFERENCES_MAX: u64 = 48;
@@ -27,26 +29,27 @@ const INITIAL_WINDOW_AUTHORS: u64 = 24;
 const WINDOW_AUTHORS_MAX: u64 = 512;
 /// Maximum prefix length of the ranges that a split produces.
 const BITS_MAX: u8 = 40;
-/// Maximum number of received symbols buffered while their streams do not decode.
+/// Maximum number of received set-reconciliation symbols that are buffered until their streams
+/// decode.
 const BUFFERED_SYMBOLS_MAX: usize = 4096;
 
-/// A span of symbols that is queued for sending.
+/// A span of set-reconciliation symbols that is queued for sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PendingSymbols {
     pub(super) stream: Stream,
-    /// Number of the stream's symbols that the peer already has.
+    /// Number of the stream's set-reconciliation symbols that the peer already has.
     pub(super) from: usize,
-    /// Number of symbols that the peer will have afterwards.
+    /// Number of set-reconciliation symbols that the peer will have once this span is sent.
     pub(super) to: usize,
 }
 
-/// The schedule for sending a large difference as one stream per subrange.
+/// The schedule for reconciling a large set difference as one stream per subrange of authors.
 #[derive(Clone, Debug)]
 struct Plan {
     /// The range that is split into 2^`bits` subranges.
     whole: Range,
     bits: u8,
-    /// Initial number of symbols per subrange.
+    /// Initial number of set-reconciliation symbols per subrange.
     symbols: usize,
     /// Indexes of the subranges that contain either side's own authors, which are sent first.
     first: Vec<u64>,
@@ -91,12 +94,13 @@ impl Plan {
     }
 }
 
-/// Scheduler for outgoing symbol streams.
+/// Scheduler for outgoing streams of set-reconciliation symbols.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sender {
     due: Vec<PendingSymbols>,
     plan: Option<Plan>,
-    /// Symbol 0 of each stream sent in the last turn. It changes whenever the encoded set does.
+    /// The first set-reconciliation symbol of each stream sent in the last turn. It changes
+    /// whenever the encoded set does.
     first_symbols: BTreeMap<Stream, Symbol>,
     /// The previous value of `first_symbols`, while a turn is being built.
     previous_first_symbols: BTreeMap<Stream, Symbol>,
@@ -108,13 +112,14 @@ impl Sender {
         self.due.is_empty() && self.plan.as_ref().is_none_or(Plan::is_done)
     }
 
-    /// Queues the first symbols of a stream.
+    /// Queues the first `symbols` set-reconciliation symbols of a stream.
     pub(super) fn begin(&mut self, stream: Stream, symbols: usize) {
         self.due.push(PendingSymbols { stream, from: 0, to: symbols });
     }
 
-    /// Queues more symbols for a stream that the peer could not decode from its first `next`, up to
-    /// at least `least`. Requests for streams that were not in the last turn are ignored.
+    /// Queues more set-reconciliation symbols, to a total of at least `least`, for a stream that
+    /// the peer could not decode from its first `next`. Requests for streams that were not in the
+    /// last turn are ignored.
     pub(super) fn extend_stream(&mut self, stream: Stream, next: usize, least: usize) {
         let to = (next + (next / 2).max(8)).max(least).min(STREAM_SYMBOLS_MAX);
         let asked = self.due.iter().any(|due| due.stream == stream);
@@ -155,9 +160,9 @@ impl Sender {
         });
     }
 
-    /// Returns the symbols to send in this turn, starting new subranges only if `new` is set.
-    /// Streams beyond the per-turn limit are dropped, and the peer falls back to range sums for
-    /// them.
+    /// Returns the set-reconciliation symbols to send in this turn, starting new subranges only if
+    /// `new` is set. Streams beyond the per-turn limit are dropped, and the peer falls back to
+    /// comparing range hashes for them.
     pub(super) fn turn(&mut self, new: bool) -> Vec<PendingSymbols> {
         self.previous_first_symbols = core::mem::take(&mut self.first_symbols);
         let mut left = SYMBOLS_PER_TURN_MAX;
@@ -173,8 +178,8 @@ impl Sender {
         // The first subranges answer the peer's request, so they start even if `new` is false.
         let begun = |plan: &mut Plan| plan.walked + plan.first_sent as u64 > 0;
         let Some(plan) = self.plan.as_mut() else { return due };
-        // While most of the last batch is undecoded, extend it before starting more, so that a
-        // brief connection still makes progress.
+        // While the peer cannot decode most of the streams started last, extend those before
+        // starting more, so that a brief connection still makes progress.
         if begun(plan) && (!new || 2 * due.len() > plan.begun) {
             plan.begun = due.len();
             return due;
@@ -214,42 +219,45 @@ impl Sender {
     }
 }
 
-/// Returns the number of symbols that usually suffices to decode `differ` differences.
+/// Returns the number of set-reconciliation symbols that usually suffices to decode `differ`
+/// differences.
 fn symbols_for(differ: u64) -> usize {
     usize::try_from(differ * 8 / 5).unwrap_or(STREAM_SYMBOLS_MAX).min(STREAM_SYMBOLS_MAX - 6) + 6
 }
 
-/// The buffered symbols of a stream that does not decode yet.
+/// The buffered set-reconciliation symbols of a stream that does not decode yet.
 #[derive(Clone, Debug, Default)]
 struct UndecodedStream {
     symbols: Vec<Symbol>,
-    /// Whether enough differences have been peeled that few more symbols should be needed.
+    /// Whether so many differences have been recovered that the stream should need few more
+    /// symbols.
     is_nearly_decoded: bool,
     /// Whether more symbols have been requested and have not arrived.
     asked: bool,
 }
 
-/// Buffer for incoming symbol streams.
+/// Buffer for incoming streams of set-reconciliation symbols.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Receiver {
     open: BTreeMap<Stream, UndecodedStream>,
 }
 
-/// The result of adding symbols to a stream.
+/// The result of adding received set-reconciliation symbols to a stream.
 #[derive(Debug)]
 pub(super) enum StreamOutcome {
     /// The symbols do not continue the buffered ones, and were ignored.
     Nothing,
     /// The buffer is full, and the stream was abandoned.
     TooMuch,
-    /// More symbols are needed.
+    /// The stream needs more symbols to decode.
     More,
     /// The stream decoded to these differences.
     All(Vec<Difference>),
 }
 
 impl Receiver {
-    /// Buffers the peer's symbols for the head or a range within `whole`, and tries to decode them.
+    /// Buffers the peer's set-reconciliation symbols for `Stream::Head` or for a range within
+    /// `whole`, and tries to decode them.
     ///
     /// `ours(n)` must return the first `n` local symbols. They are recomputed on each call, because
     /// the local set may have changed.

@@ -1,32 +1,35 @@
 //! Rateless set reconciliation with coded symbols.
 //!
-//! A set maps *author tags* to *state tags*. Symbol `n` is the sum of the subjects whose tag maps
-//! to `n`. Subtracting the two peers' symbols cancels all subjects that are equal. A symbol with
-//! one remaining subject identifies it, and peeling that subject from the other symbols exposes
-//! more. Decoding takes about 1.4 to 1.7 symbols per differing subject. Their number need not be
-//! known in advance, because more symbols can always be generated.
+//! Each element of a set is a pair of short hashes: a *tag* that identifies a bank or author, and
+//! its *state*. Symbol `n` is the sum of the elements whose tag maps to `n`. Subtracting the two
+//! peers' symbols cancels all elements that are equal. A symbol with one remaining element
+//! identifies it, and peeling that element from the other symbols exposes more. Decoding takes
+//! about 1.4 to 1.7 symbols per differing element. Their number need not be known in advance,
+//! because more symbols can always be generated.
 //!
 //! The mapping and peeling follow Yang, Gilad and Alizadeh, "Practical rateless set reconciliation"
-//! (2024). The sums differ from the paper: each subject adds its state and the product of tag and
-//! state, modulo a prime. A changed subject therefore counts as one difference, where a set of
-//! (tag, state) pairs would give two.
+//! (2024). The sums differ from the paper: each element adds its state and the product of tag and
+//! state, modulo a prime. A changed state therefore counts as one difference, where the paper's
+//! scheme would give two.
 
 use super::field::{P, add, inverse, mul, sub};
 use alloc::vec::Vec;
 
 /// Size of an encoded symbol, in bytes.
 pub(super) const SYMBOL_BYTES: usize = 12;
-/// Maximum number of symbols in one stream. Beyond it, the session falls back to range sums.
+/// Maximum number of set-reconciliation symbols in one stream. Beyond it, the session falls back to
+/// comparing range hashes.
 pub(super) const STREAM_SYMBOLS_MAX: usize = 1024;
 
-/// A set member, as two session-keyed tags: `author` in `1..P` and `state` in `1..2³²`.
+/// A set element, as two session-keyed hashes: its identity `author` in `1..P` and its `state` in
+/// `1..2³²`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Element {
     pub(super) author: u64,
     pub(super) state: u32,
 }
 
-/// A coded symbol: three sums over the subjects that map to its index.
+/// A set-reconciliation symbol: three sums over the set elements that map to its index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Symbol {
     /// Σ state, modulo P.
@@ -56,12 +59,12 @@ impl Symbol {
         *self == Self::default()
     }
 
-    /// Returns the differing subject if this symbol is pure, meaning that it contains exactly one.
+    /// Returns the differing set element if this symbol contains exactly one.
     fn single(&self) -> Option<Difference> {
         if self.state == 0 || self.product == 0 {
             return None;
         }
-        // State tags are below 2³², so a true difference is close to zero modulo P.
+        // State hashes are below 2³², so a true difference is close to zero modulo P.
         let delta = if self.state > P / 2 { -((P - self.state) as i64) } else { self.state as i64 };
         if delta.unsigned_abs() > u64::from(u32::MAX) {
             return None;
@@ -96,11 +99,11 @@ impl Symbol {
     }
 }
 
-/// A subject whose state differs between the peers.
+/// A bank or author whose state differs between the peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Difference {
     pub(super) author: u64,
-    /// The peer's state tag minus the local one. A missing subject has state 0.
+    /// The peer's short state hash minus the local one. A missing element has state 0.
     pub(super) delta: i64,
 }
 
@@ -115,7 +118,7 @@ fn check(author: u64) -> u16 {
     mix(author) as u16 | 1
 }
 
-/// An iterator over the ascending indexes of the symbols to which a subject maps. Index `n` has
+/// An iterator over the ascending indexes of the symbols to which a set element maps. Index `n` has
 /// probability 1 / (1 + n/2).
 ///
 /// It uses only integer arithmetic, so all platforms agree. The first 32 indexes, which account for
@@ -135,7 +138,8 @@ impl SymbolIndices {
             for lane in 0..4 {
                 let place = 4 * word + lane;
                 let draw = (draws >> (16 * lane)) as u32 & 0xffff;
-                // draw / 2¹⁶ < 2 / (place + 2)
+                // Include this index if the 16-bit random value satisfies
+                // `draw / 2¹⁶ < 2 / (place + 2)`.
                 places.near |= u32::from(draw * (place + 2) < 1 << 17) << place;
             }
         }
@@ -157,7 +161,8 @@ impl Iterator for SymbolIndices {
             self.near &= self.near - 1;
             return usize::try_from(place).ok();
         }
-        // u in (0, 1] in steps of 2⁻³²; the distance is (n + 3/2) · (1/√u − 1), rounded up.
+        // With `u` uniform in (0, 1] in steps of 2⁻³², the gap from index `n` to the next is (n +
+        // 3/2) · (1/√u − 1), rounded up.
         let u = (self.draw() >> 32) + 1;
         let root = u.checked_mul(1 << 32).map_or(1 << 32, u64::isqrt);
         let inverse_root = (1u64 << 48) / root;
@@ -266,7 +271,7 @@ mod tests {
     use super::*;
     use alloc::collections::BTreeMap;
 
-    /// Generates `count` pseudo-random subjects from `seed`.
+    /// Generates `count` pseudo-random set elements from `seed`.
     fn elements(seed: u64, count: u64) -> Vec<Element> {
         (0..count)
             .map(|at| {
@@ -294,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn changed_subject_decodes_as_one_difference() {
+    fn changed_set_element_decodes_as_one_difference() {
         for seed in 0..50 {
             let mut ours = elements(seed, 300);
             let mut theirs = ours.clone();
@@ -345,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn symbol_indices_follow_expected_distribution() {
+    fn element_to_symbol_mapping_follows_expected_distribution() {
         let mut hits = [0u32; 64];
         let all = elements(7, 20_000);
         for one in &all {
@@ -357,16 +362,16 @@ mod tests {
         }
     }
 
-    /// A draw of exactly 1 overflows the 64-bit square root input. A peer chooses its tags, and
-    /// many of them produce that draw.
+    /// The largest PRNG output (`u` = 1) overflows the 64-bit input of the square root. A peer
+    /// chooses the hashes that seed the PRNG, and many of them produce that output.
     #[test]
     #[ignore = "long: a search"]
-    fn maximum_draw_advances_index_by_one() {
+    fn largest_prng_output_advances_symbol_index_without_overflow() {
         let highest = |author: &u64| {
             let seed = author.wrapping_add(9u64.wrapping_mul(0x9e37_79b9_7f4a_7c15));
             mix(seed) >> 32 == u64::from(u32::MAX)
         };
-        // Find an author whose ninth draw is the maximum by inverting `mix`.
+        // Find an author hash whose ninth PRNG output is the maximum, by inverting `mix`.
         let author = (0..u64::from(u32::MAX))
             .map(|low| unmix(u64::from(u32::MAX) << 32 | low))
             .map(|seed| seed.wrapping_sub(9u64.wrapping_mul(0x9e37_79b9_7f4a_7c15)))
@@ -398,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn symbol_encoding_is_canonical() {
+    fn reconciliation_symbol_encoding_is_canonical() {
         let mut symbols = [Symbol::default(); 40];
         sum(elements(3, 1_000).into_iter(), 0, &mut symbols);
         for symbol in symbols {
@@ -410,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn garbage_symbols_fail_to_decode() {
+    fn garbage_reconciliation_symbols_fail_to_decode() {
         for seed in 0..200 {
             let mut decoder = Decoder::default();
             let nonsense: Vec<Symbol> = elements(seed, 64)
@@ -424,7 +429,7 @@ mod tests {
             decoder.extend(&nonsense, &[Symbol::default(); 64]);
             assert!(decoder.differences().is_none());
         }
-        // Forged symbols that all contain the same subject must not decode either.
+        // Forged symbols that all contain the same set element must not decode either.
         let mut liar = Symbol::default();
         liar.add(5, 7, check(5).wrapping_mul(7));
         let mut decoder = Decoder::default();

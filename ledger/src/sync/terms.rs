@@ -1,4 +1,5 @@
-//! Session terms: scope, filtering, and the negotiation of capabilities.
+//! Sync session options: which authors are reconciled, which are hidden from the peer, and the
+//! negotiation of capabilities.
 
 use super::message::{FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY, FLAG_NAMED, FLAG_VILLAGES, Message};
 use super::{Session, Stage};
@@ -10,36 +11,40 @@ use crate::replica::range::Range;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Terms {
-    /// Narrows the replica's scope for this session.
+    /// Narrows the range of authors that this session reconciles.
     pub scope: Range,
     /// Hides all but one author from the peer.
     pub filter: Option<Filter>,
     /// Announces that this side is a gateway.
     pub is_gateway: bool,
-    /// Announces support for alert sync (the separate comparison of live freezes and proofs) even
-    /// in an unscoped opening, at the cost of one message. An initiator needs this to learn its
-    /// peer's capabilities.
+    /// Whether to announce support for alert sync (the separate comparison of unexpired freezes and
+    /// double-spend proofs) even when reconciling all authors, at the cost of one message. An
+    /// initiator needs this to learn its peer's capabilities.
     pub announces: bool,
-    /// Whether a peer of an earlier release has been sent the current alerts on this link. If so,
-    /// its head digest, which may never match, is not reconciled again.
+    /// Whether a peer of an earlier release has been sent the current freezes and double-spend
+    /// proofs on this link. If so, they are not reconciled again, since the peer's digest of them
+    /// may never match.
     pub has_sent_alerts: bool,
-    /// Emulates a release without alert sync, for compatibility tests.
+    /// Emulates a release that cannot sync freezes and double-spend proofs separately, for
+    /// compatibility tests.
     pub is_earlier_release: bool,
     /// The village hint to send in the opening, or `None` to opt out of villages (named groups of
     /// nodes that replicate each other's records).
     pub village: Option<VillageHint>,
-    /// Reconciles only village members and live alerts. Both sides must set it within a named
-    /// village.
+    /// Whether to reconcile only active authors (those with a spending grant or an unsettled
+    /// entry), and unexpired freezes and double-spend proofs. Within a village (a named group of
+    /// nodes), both sides must set it.
     pub members_only: bool,
 }
 
-/// Whether the sender of an opening belongs to a village, without revealing which.
+/// Whether a session's initiator belongs to a village (a named group of nodes), without revealing
+/// which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum VillageHint {
-    /// The sender supports villages, but belongs to none.
+    /// The sender supports villages (named groups of nodes), but belongs to none.
     Unassigned,
-    /// The sender belongs to a named village.
+    /// The sender belongs to a village (a named group of nodes).
     Named,
 }
 
@@ -57,11 +62,14 @@ impl VillageHint {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Filter {
-    /// The position of the key whose ownership the peer has proved.
+    /// The key-space position of the one author that the peer may see, having proved that it owns
+    /// the key.
     pub(super) shown: Range,
-    /// Whether a responder skips the filter for an unscoped peer without alert sync.
+    /// Whether a responder skips the filter for a full replica that runs an earlier release,
+    /// without the separate sync of freezes and proofs.
     pub exempts_earlier: bool,
-    /// Whether a responder skips the filter for an unscoped peer with alert sync.
+    /// Whether a responder skips the filter for a full replica that supports the separate sync of
+    /// freezes and proofs.
     pub exempts_current: bool,
 }
 
@@ -76,8 +84,9 @@ impl Filter {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PeerTraits {
-    /// The peer supports alert sync, and the device messages introduced with it. Between unscoped
-    /// devices, only the responder learns this.
+    /// The peer supports the separate sync of freezes and double-spend proofs, and the device
+    /// messages introduced with it. Between two devices with full replicas, only the responder
+    /// learns this.
     pub is_current: bool,
     /// The peer reconciles only a range of authors.
     pub is_scoped: bool,
@@ -90,12 +99,13 @@ pub struct PeerTraits {
 /// The method by which a session compares freezes and double-spend proofs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HeadMode {
-    /// Head symbols cover the banks and all freezes and proofs.
+    /// Set reconciliation covers the bank records and all freezes and double-spend proofs.
     Evidence,
-    /// Head symbols cover the banks and live alerts. Used for a scoped or filtered peer of an
-    /// earlier release.
+    /// Set reconciliation covers the bank records and only the unexpired freezes and proofs. Used
+    /// for a peer of an earlier release that stores, or may see, only some authors.
     Live,
-    /// Head symbols cover only the banks, and alerts are compared by range sums.
+    /// Set reconciliation covers only the bank records. Freezes and double-spend proofs are
+    /// compared by range hashes.
     Alerts,
 }
 
@@ -121,8 +131,8 @@ impl Session {
         self.peer_has(FLAG_FILTERS)
     }
 
-    /// Returns whether this side may lack freezes, because the head symbols did not decode and the
-    /// session could not use alert sync.
+    /// Returns whether this side may lack freezes, because their set reconciliation failed and the
+    /// session could not fall back to syncing them separately.
     pub fn has_missed_alerts(&self) -> bool {
         self.is_head_abandoned && self.head_mode() == HeadMode::Evidence
     }
@@ -134,7 +144,7 @@ impl Session {
     }
 
     /// Returns whether a session that ended in sync has also shown that this side has all of the
-    /// peer's live freezes and proofs.
+    /// peer's unexpired freezes and double-spend proofs.
     pub fn has_all_alerts(&self, replica: &Replica) -> bool {
         self.head_mode() == HeadMode::Alerts
             || self.whole(replica) == Some(Range::ALL)
@@ -145,8 +155,8 @@ impl Session {
         self.peer_flags & FLAG_ALERTS != 0 && self.peer_flags & flag != 0
     }
 
-    /// Records the peer's flags. If the peer filters, a responder narrows its scope to its own
-    /// author.
+    /// Records the peer's capability flags. If the peer sends only the records that concern this
+    /// side, a responder narrows the session to its own author.
     pub(super) fn handle_flags(&mut self, flags: u8, replica: &Replica) {
         if self.terms.is_earlier_release {
             return;
@@ -180,15 +190,16 @@ impl Session {
         })
     }
 
-    /// Returns the scope that this side announces. A filter narrows it only for a peer with alert
-    /// sync, because an earlier release would stop delivering its backlog.
+    /// Returns the range of authors that this side announces. A filter narrows it only for a peer
+    /// that sets `FLAG_ALERTS`, because an earlier release would stop delivering its backlog.
     pub(super) fn scope(&self, replica: &Replica) -> Range {
         let announced = self.filter().filter(|_| !self.initiator && self.peer_has(FLAG_ALERTS));
         let narrowed = announced.map_or(self.terms.scope, |filter| filter.shown);
         replica.scope().and(&narrowed).unwrap_or(narrowed)
     }
 
-    /// Returns the position, id and digest element of each author in `range` that the peer may see.
+    /// Returns the key-space position, id and state hash of each author in `range` that the peer
+    /// may see.
     pub(super) fn visible_in<'a>(
         &self,
         replica: &'a Replica,

@@ -1,11 +1,11 @@
 //! Have-vectors, which describe a peer's data for one author in about 30 bytes, and the requests
-//! for missing items (wants) that answer them.
+//! for missing records (wants) that answer them.
 //!
-//! A vector lists the versions and tags of the author's records, the sequence numbers of its core
-//! entries, and a tag for the last entry of each contiguous run. Entries are hash-chained, so that
-//! tag covers the whole run. Tags are keyed per link, so a collision lasts for one connection only.
-//! Record tags are short because they only need to distinguish records that a bank signed under the
-//! same version.
+//! A vector lists the versions and short hashes (tags) of the author's records, the sequence
+//! numbers of its stored entries, and a tag for the last entry of each contiguous run. Entries are
+//! hash-chained, so that tag covers the whole run. Tags are keyed per link, so a collision lasts
+//! for one connection only. Record tags are short because they only need to distinguish records
+//! that a bank signed under the same version.
 
 use super::wire::{Reader, encode_author_tag, encode_bitmap};
 use crate::codec::DecodeError;
@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 /// A have-vector: one peer's inventory of one author.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Vector {
-    /// The author's tag in this session.
+    /// The author's short id in this session.
     pub(super) author: u64,
     /// The inventory, or `None` if the author is unknown.
     pub(super) held: Option<AuthorInventory>,
@@ -25,42 +25,45 @@ pub(super) struct Vector {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AuthorInventory {
     pub(super) serials: Serials,
-    /// Certificate, number and short tag of the checkpoint.
+    /// The signing certificate's number, own number and short hash of the author's checkpoint.
     pub(super) checkpoint: Option<(u16, u32, u16)>,
-    /// The freeze's short tag.
+    /// A short hash of the author's freeze, if any.
     pub(super) freeze: Option<u16>,
     pub(super) proven: bool,
     pub(super) money: Option<Run>,
     pub(super) documents: Option<Run>,
 }
 
-/// The serials of the grants held: the enrolment grant, and those within 64 of the highest.
+/// The serial numbers of an author's stored grants: the enrolment grant, and those within 64 of the
+/// highest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Serials {
     pub(super) enrolled: bool,
-    /// The highest serial of a spending grant.
+    /// The highest serial number among the stored spending grants.
     pub(super) top: u16,
-    /// Bit n is set if serial `top` − n is held.
+    /// Bit n is set if the grant with serial number `top` − n is stored.
     pub(super) bitmap: u64,
     /// A 16-bit hash of all the grants' ids.
     pub(super) tag: u16,
 }
 
-/// The sequence numbers held of one log, as a bitmap. Core entries span at most 64 numbers.
+/// The sequence numbers of one log's stored entries, as a bitmap. A replica's entries of one log
+/// span at most 64 numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Run {
     /// The lowest sequence number held.
     pub(super) base: u32,
     /// Bit n is set if `base` + n is held. Bit 0 is always set.
     pub(super) bitmap: u64,
-    /// The tag of the last entry in each stretch of consecutive set bits, in ascending order.
+    /// A short hash of the last entry in each stretch of consecutive set bits, in ascending order.
     pub(super) tags: Vec<u32>,
 }
 
-/// A request for the items in a received have-vector that are missing locally.
+/// A request for the records that a peer's inventory of an author lists, and that are missing
+/// locally.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Want {
-    /// Index of that vector within the peer's last turn.
+    /// Index of the inventory being answered, among those that the peer sent in its last turn.
     pub(super) index: u16,
     pub(super) checkpoint: bool,
     pub(super) freeze: bool,
@@ -68,9 +71,9 @@ pub(super) struct Want {
     pub(super) enrolment: bool,
     /// Requests all grants.
     pub(super) grants: bool,
-    /// Requested grants, as bits of the vector's serial bitmap.
+    /// The requested grants, as bits of the inventory's bitmap of serial numbers.
     pub(super) serials: u64,
-    /// Requested entries, as bits of the vector's run bitmaps.
+    /// The requested payment-log entries, as bits of the inventory's bitmap of sequence numbers.
     pub(super) money: u64,
     pub(super) documents: u64,
 }
@@ -128,7 +131,8 @@ impl Run {
         (0..64).filter(|bit| self.bitmap >> bit & 1 == 1).filter_map(of)
     }
 
-    /// Returns the tag of the entry at `sequence`, if it ends a stretch of consecutive entries.
+    /// Returns the short hash of the entry at `sequence`, if it ends a stretch of consecutive
+    /// entries.
     pub(super) fn tag(&self, sequence: u32) -> Option<u32> {
         let bit = sequence.checked_sub(self.base)?;
         let at = stretch_ends(self.bitmap).position(|end| end == bit)?;
@@ -274,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn run_has_one_tag_per_contiguous_stretch() {
+    fn inventory_stores_one_hash_per_consecutive_entry_range() {
         let run = Run::of([(5, 50), (6, 60), (9, 90), (9, 91), (70, 1)].into_iter()).unwrap();
         assert_eq!(run, Run { base: 5, bitmap: 0b10011, tags: alloc::vec![60, 90] });
         assert_eq!([5, 6, 7, 9].map(|at| run.tag(at)), [None, Some(60), None, Some(90)]);
@@ -304,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn vector_and_want_encodings_are_canonical() {
+    fn inventory_and_request_encodings_are_canonical() {
         let mut bytes = Vec::new();
         vectors().iter().for_each(|one| one.encode_to(&mut bytes));
         assert_eq!(Reader(&bytes).rest(Vector::decode_from), Ok(vectors()));

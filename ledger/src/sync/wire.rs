@@ -42,7 +42,7 @@ impl Reader<'_> {
         self.array().map(u64::from_le_bytes)
     }
 
-    /// Reads an author tag: five bytes, with a value in `1..P`.
+    /// Reads an author's short id: five bytes, with a value in `1..P`.
     pub(super) fn author(&mut self) -> Result<u64, DecodeError> {
         let bytes: [u8; 5] = self.array()?;
         let mut wide = [0; 8];
@@ -82,7 +82,7 @@ impl Reader<'_> {
     }
 }
 
-/// Writes an author tag as five bytes.
+/// Writes an author's short id as five bytes.
 pub(super) fn encode_author_tag(author: u64, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&author.to_le_bytes()[..5]);
 }

@@ -41,7 +41,8 @@ pub enum Expected {
 /// The inputs with which [`judge`] decides on an incoming payment or refund.
 #[derive(Clone, Copy)]
 pub struct Case<'a> {
-    /// The payee's replica, with the offer's supporting records already applied.
+    /// The payee's replica, to which the certificates, grants and checkpoint sent with the payment
+    /// have been applied.
     pub replica: &'a Replica,
     /// The replica's item store.
     pub shelf: &'a dyn Shelf,
@@ -67,7 +68,7 @@ pub struct Case<'a> {
 #[borsh(use_discriminant = true)]
 #[repr(u8)]
 pub enum DeferReason {
-    /// The payee has no effective grant for the entry.
+    /// The payee does not have a valid copy of the grant that the entry uses.
     #[error(
         "the payee's device does not have the payer's grant yet: sync with the payer or the bank"
     )]
@@ -99,7 +100,8 @@ pub enum DeferReason {
          or wait until they have"
     )]
     Penalty = 6,
-    /// The entry is beyond the payer's relay window, so it might never reach the bank.
+    /// The entry's sequence number is above the highest that relays forward for this payer, so it
+    /// might never reach the bank.
     #[error("the payer has made too many offline payments and must connect to the bank first")]
     BeyondWindow = 7,
     /// The payment request has expired.
@@ -111,7 +113,7 @@ pub enum DeferReason {
     /// The entry pays another payee, or is of a kind that has no payee.
     #[error("not a payment to this device")]
     NotForMe = 9,
-    /// The bank's checkpoint has already decided this sequence number.
+    /// The bank's checkpoint shows that this sequence number is already processed.
     #[error("the bank has decided this entry already")]
     Decided = 10,
 }
@@ -121,11 +123,14 @@ pub enum DeferReason {
 pub enum Judgement {
     /// All offline checks passed.
     Accept {
-        /// Highest epoch of the payer's bank for which the payee holds every freeze, or 0.
+        /// Number of the latest bulletin of the payer's bank for which the payee holds every freeze
+        /// issued up to it, or 0.
         freezes_epoch: u32,
-        /// Number of the payer's checkpoint that was checked against, or 0 if none.
+        /// Number of the payer's bank checkpoint against which the entry was verified, or 0 if
+        /// none.
         checkpoint: u32,
-        /// Whether the grant is a bearer grant, so the acceptance must be shown as uncertain.
+        /// Whether the grant is a bearer grant, whose key may have several holders. If so, the
+        /// acceptance must be shown as uncertain.
         unsure: bool,
     },
     /// A final refusal, which the payee signs in a receipt.
@@ -156,7 +161,7 @@ pub fn judge(case: &Case<'_>) -> Judgement {
     judge_beside(case, &[])
 }
 
-/// Like [`judge`], but also considers `held`: the payer's undecided payments to this payee, which
+/// Like [`judge`], but also considers `held`: the payer's unsettled payments to this payee, which
 /// the replica may no longer retain.
 pub fn judge_beside(case: &Case<'_>, held: &[Claim]) -> Judgement {
     match check(case, held) {
@@ -204,7 +209,8 @@ fn check_addressed(case: &Case<'_>) -> Result<(), Rejection> {
     }
 }
 
-/// Returns the claim of the preceding header that the payer sent, if it has the same author.
+/// Returns the position and spending totals of the preceding header that the payer sent, if it has
+/// the same author.
 fn previous_claim(case: &Case<'_>) -> Option<Claim> {
     let header = &case.previous?.header;
     let is_of_author = header.author == case.entry.header().author;
@@ -271,7 +277,8 @@ fn check_grant_terms(case: &Case<'_>, grant: &Grant) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks that the entry is undecided and consistent with the bank's checkpoint.
+/// Checks that the bank has not processed the entry yet, and that the entry is consistent with the
+/// bank's checkpoint.
 fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -288,13 +295,14 @@ fn check_checkpoint(case: &Case<'_>, author: &Author) -> Result<(), Rejection> {
     // The payer already spent under a newer grant, so this entry reverts to an older one.
     let left_behind =
         checkpoint.live.iter().any(|live| live.serial > header.serial && !live.total.is_zero());
-    // An entry directly after the frontier must chain from it and start at the bank's total. The
-    // payee may lack the frontier's header, but the bank has it and can build the proof.
+    // An entry that directly follows the last one the bank processed must chain from it and start
+    // at the bank's total. The payee may lack that header, but the bank has it and can build the
+    // double-spend proof.
     let follows = checkpoint.frontier.filter(|it| Some(it.sequence) == preceding(header));
     let misfit = follows.is_some_and(|frontier| {
         header.position.previous() != Some(frontier.hash) || header.start() != total
     });
-    // The bank may have decided a conflicting entry beyond the frontier, at this position or just
+    // The bank may have processed a conflicting entry out of order, at this log position or just
     // before it.
     let other = checkpoint.contradicts(&case.entry.claim())
         || previous_claim(case).is_some_and(|it| checkpoint.contradicts(&it));
@@ -325,9 +333,9 @@ fn policy_allows(grant: &Grant, plaintext: &Plaintext) -> bool {
 /// Checks that the entry is the first in its log, or that its direct predecessor is known. An older
 /// header could hide entries in between.
 ///
-/// The checkpoint's frontier suffices only if the checkpoint is complete, since an incomplete one
-/// does not show whether the frontier closed the grant. All entries before the grant's first
-/// sequence number must also be decided.
+/// The last processed entry in the bank's checkpoint counts as a known predecessor only if the
+/// checkpoint is complete, since an incomplete one does not show whether that entry closed the
+/// grant. The bank must also have processed all entries before the grant's first sequence number.
 fn check_position(case: &Case<'_>, author: &Author, grant: &Grant) -> Result<(), Rejection> {
     let header = case.entry.header();
     let checkpoint = author.checkpoint_in_effect(case.replica.trust());
@@ -391,7 +399,7 @@ fn check_known_entries(
 enum CheckpointStatus {
     Decided,
     Open,
-    /// The bank has not seen the entry, and has decided a conflicting one.
+    /// The bank has not seen the entry, and has processed a conflicting one.
     Conflicting,
 }
 

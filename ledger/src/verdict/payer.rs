@@ -160,8 +160,8 @@ pub fn current_grant<'a>(
 
 /// Returns the [`open_grants`] that may be spent from at time `now`, oldest first.
 ///
-/// This is the newest currently valid grant. If that is an [auto-renewing half](Grant::is_half),
-/// older valid non-bearer grants are included too, since they may have more left.
+/// This is the newest currently valid grant. If that is [auto-renewing](Grant::is_half), older
+/// valid non-bearer grants are included too, since they may have more left.
 pub fn grants_in_use<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,
@@ -178,7 +178,8 @@ pub fn grants_in_use<'a>(
 }
 
 /// Returns the spending grants under which the log can continue, oldest first, ignoring their
-/// validity periods. All entries before a grant's first sequence number must be decided.
+/// validity periods. A grant is usable only once the bank has processed all entries before its
+/// first sequence number.
 pub fn open_grants<'a>(
     replica: &'a Replica,
     shelf: &dyn Shelf,

@@ -148,7 +148,7 @@ fn same_key_at_two_banks_is_two_authors() {
 }
 
 #[test]
-fn withheld_entry_reveals_contradiction_on_arrival() {
+fn withheld_entry_proves_double_spend_when_it_arrives() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let (first, middle) = (payer.pay(10), payer.pay(20));
@@ -192,7 +192,7 @@ impl IntoDocument for Header {
 }
 
 #[test]
-fn entry_flood_stops_at_carry_window() {
+fn relay_stops_storing_flooded_entries_at_sequence_limit() {
     let mut node = node();
     let mut payer = Writer::new(A, 1);
     let statuses: Vec<Status> = (0..200)
@@ -207,7 +207,8 @@ fn entry_flood_stops_at_carry_window() {
     assert!(documents.count() <= CARRY_WINDOW as usize);
 }
 
-/// The author has a long history, but the relay holds only its newest grant and no checkpoint.
+/// The author has a long history, but the relay holds only its newest grant and no bank checkpoint.
+/// The number of stored entries must still be bounded.
 #[test]
 fn entry_flood_is_bounded_without_checkpoint() {
     let mut node = node();
@@ -247,7 +248,8 @@ fn items_of_author_without_grant_are_not_stored() {
     assert!(node.author(&stranger.id).is_none());
 }
 
-/// Invariant I8: any number of contradicting entries costs only one proof and a bounded cache.
+/// Invariant I8: any number of contradicting entries costs only one double-spend proof and a
+/// bounded cache.
 #[test]
 #[ignore = "long: a hundred thousand signatures"]
 fn contradicting_entry_flood_uses_bounded_storage() {
@@ -331,11 +333,11 @@ fn conflicting_bank_records_report_fault_and_converge() {
     }
 }
 
-/// An entry that conflicts with a checkpoint is moved to the cache. If a superseding checkpoint
-/// admits the entry, it returns to the replicated core set, as on a node that never saw the first
+/// An entry that conflicts with a bank checkpoint is moved to the cache. If a superseding
+/// checkpoint allows the entry, it is fully replicated again, as on a node that never saw the first
 /// checkpoint.
 #[test]
-fn superseding_checkpoint_restores_cached_entry() {
+fn newer_checkpoint_restores_entry_that_older_one_excluded() {
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..3).map(|_| payer.pay(10)).collect();
     for salt in 0..32u8 {
@@ -365,10 +367,10 @@ fn superseding_checkpoint_restores_cached_entry() {
     panic!("no salt gave the order");
 }
 
-/// The payee of an entry that conflicts with a settled one may never reach a gateway. Relays must
-/// therefore cache the entry, even when the checkpoint's carry window has moved past it.
+/// The payee of an entry that conflicts with a settled one may never reach the bank. Relays must
+/// therefore cache the entry, even when its sequence number is too old to be relayed normally.
 #[test]
-fn entry_contradicting_decided_entry_is_cached() {
+fn entry_contradicting_settled_entry_is_cached() {
     let mut payer = Writer::new(A, 1);
     let mut copy = payer.clone();
     let (first, last) = (payer.pay(10), payer.pay(10));
@@ -425,10 +427,11 @@ fn cache_of_entries_contradicting_checkpoint_is_bounded() {
     );
 }
 
-/// Undecided payments that precede a contradiction are paid in full, so they get extra cache slots.
-/// Entries that the bank has already decided get none, however late the contradiction.
+/// Unsettled payments that precede a double spend are paid in full, so they get extra cache slots.
+/// Entries that the bank has already processed get none, however late in the log the double spend
+/// is.
 #[test]
-fn late_contradiction_does_not_enlarge_cache() {
+fn double_spend_late_in_log_does_not_enlarge_cache() {
     let payer = Writer::new(A, 1);
     let decided = 300;
     let checkpoint = checkpoint_with(payer.id, 1, |record| {
@@ -449,7 +452,7 @@ fn late_contradiction_does_not_enlarge_cache() {
 }
 
 #[test]
-fn unadmitted_entry_still_proves_contradiction() {
+fn rejected_entry_still_yields_double_spend_proof() {
     let mut payer = Writer::new(A, 1);
     let first = payer.pay(10);
     let settled = payer.pay(10);
@@ -465,7 +468,8 @@ fn unadmitted_entry_still_proves_contradiction() {
     let applied = decided.apply(&settled.bytes).unwrap();
     assert_eq!(applied.proven, Some(payer.id), "named by the checkpoint, and contradicted");
 
-    // The first header is beyond the carry window; the second exceeds the grant's limit.
+    // The first header's sequence number is too high to be relayed; the second exceeds the grant's
+    // limit.
     for header in [payer.at(41, 1, 5, 3), payer.at(7, 1, 5, 1_000)] {
         let mut node = node();
         node.ingest(&settled.bytes).unwrap();
@@ -478,7 +482,7 @@ fn unadmitted_entry_still_proves_contradiction() {
 /// A faulty root key signs two certificates with the same number. Records signed under the losing
 /// certificate must be dropped, so that nodes converge whether or not they saw it.
 #[test]
-fn replacing_certificate_drops_its_records() {
+fn replacing_certificate_drops_records_signed_under_it() {
     let one = author(A, 1);
     let second = online(A, 77);
     let pair = by_id(
@@ -499,7 +503,7 @@ fn replacing_certificate_drops_its_records() {
 }
 
 #[test]
-fn evicting_oldest_certificate_drops_its_records() {
+fn evicting_oldest_certificate_drops_records_signed_under_it() {
     let one = author(A, 1);
     let last = CERTIFICATES_PER_BANK_MAX as u16 + 1;
     let newest = |node: &mut Node| {
@@ -518,7 +522,7 @@ fn evicting_oldest_certificate_drops_its_records() {
 }
 
 #[test]
-fn issue_and_settle_roles_are_enforced() {
+fn bank_key_signs_only_records_its_certified_role_allows() {
     let one = author(A, 1);
     let role = |roles| certificate_with(A, 1, &[], |record| record.roles = roles);
     let issue = Node::with(&[role(ROLE_ISSUE)]);

@@ -33,7 +33,7 @@ fn cached(node: &Node) -> BTreeSet<Vec<u8>> {
 }
 
 #[test]
-fn payments_before_contradiction_stay_cached() {
+fn payments_made_before_double_spend_stay_cached() {
     for payments in [6, 39] {
         let (payer, honest, forks) = equivocating_payer(payments, 100);
         for forks_first in [true, false] {
@@ -58,8 +58,8 @@ fn payments_before_contradiction_stay_cached() {
     }
 }
 
-/// The contradiction is at sequence 0, so no payment precedes it. The cache must still prefer
-/// payments to zero-amount entries.
+/// The conflicting entries are at sequence number 0, so no payment precedes them. The cache must
+/// still prefer payments to zero-amount entries.
 #[test]
 fn cache_prefers_payments_to_zero_amount_entries() {
     let payer = Writer::new(A, 1);
@@ -142,7 +142,7 @@ fn entries_skipped_by_peer_are_offered_again() {
 /// The contradicting entries use up the peer's per-session verification budget. Entries that it
 /// skips as a result must be offered again.
 #[test]
-fn both_contradicting_branches_reach_peer_cache() {
+fn both_branches_of_double_spend_reach_peer_cache() {
     for heights in [[8, 8], [12, 4], [3, 9]] {
         let payer = Writer::new(A, 1);
         let mut nodes = [node(&payer), node(&payer)];
@@ -180,9 +180,10 @@ fn items_over_session_budget_are_offered_again() {
     assert_eq!(sync_caches(&mut nodes, 20, few, |_, _| {}), 60usize.div_ceil(7));
 }
 
-/// A long-lived relay caches more items than a link can track as already offered.
+/// A long-lived relay caches more receipts than a link can track as already offered. Successive
+/// sessions must still deliver them all.
 #[test]
-fn oversized_cache_is_offered_in_rotation() {
+fn cache_too_large_to_track_syncs_over_several_sessions() {
     let signers = CACHE_OFFERED_MAX / CACHE_RECEIPTS_PER_SIGNER_MAX + 6;
     let mut nodes = nodes_with_receipts(signers as u32, CACHE_RECEIPTS_PER_SIGNER_MAX);
     let held = nodes[0].replica.cached_len();
@@ -193,7 +194,7 @@ fn oversized_cache_is_offered_in_rotation() {
 
 /// In a short session, one signer with many cached receipts must not starve the other signers.
 #[test]
-fn cached_items_are_interleaved_by_signer() {
+fn cached_receipts_are_sent_round_robin_by_signer() {
     let mut nodes = nodes_with_receipts(8, 100);
     let [mut first, second] = configs();
     first.force = true;

@@ -154,7 +154,7 @@ const REQUIRED_COVERAGE: [&str; 7] = [
 ];
 
 #[test]
-fn eviction_is_transparent_with_honest_banks() {
+fn unloading_authors_preserves_behaviour_with_honest_banks() {
     let reached = over_seeds(40, |rng, reached| {
         let items = generate::orderly(rng, reached);
         run(rng, &items, false, reached);
@@ -163,7 +163,7 @@ fn eviction_is_transparent_with_honest_banks() {
 }
 
 #[test]
-fn eviction_is_transparent_with_faulty_banks() {
+fn unloading_authors_preserves_behaviour_with_faulty_banks() {
     let reached = over_seeds(60, |rng, reached| {
         let items = generate::wild(rng, reached);
         run(rng, &items, true, reached);
@@ -192,10 +192,10 @@ impl Shelf for RecordingStore<'_> {
     }
 }
 
-/// A bulletin loads only the authors whose grants expire by its time. A certificate loads no
-/// authors unless it restricts an earlier certificate.
+/// Applying a bank's time update (bulletin) loads from storage only the authors whose grants expire
+/// by then. Applying a certificate loads no authors unless it revokes an earlier one.
 #[test]
-fn bank_records_load_only_affected_authors() {
+fn applying_bank_record_loads_only_affected_authors() {
     let mut node = Node::with(&[certificate(A, 1, &[])]);
     let authors: Vec<AuthorId> = (1..=6).map(|seed| Writer::new(A, seed).id).collect();
     for (at, author) in authors.iter().enumerate() {

@@ -1,9 +1,9 @@
 //! Seeded generators of record sets for property tests.
 //!
-//! - An *orderly* set comes from honest banks: record numbers ascend, decisions are final, carry
-//!   windows only advance, and no entry of a double spender has been pruned yet.
+//! - An *orderly* set comes from honest banks: record numbers ascend, settlement outcomes are
+//!   final, relay limits only advance, and no entry of a double spender has been pruned yet.
 //! - A *wild* set adds bank faults: conflicting records of every kind, stolen keys that a later
-//!   certificate restricts, checkpoints that undo decisions, bank time that goes backwards, and
+//!   certificate revokes, checkpoints that undo outcomes, bank clocks that go backwards, and
 //!   surplus grants.
 
 use crate::world::{
@@ -114,7 +114,8 @@ pub(crate) fn orderly(rng: &mut SeededRng, reached: &mut Coverage) -> Items {
     items
 }
 
-/// Adds an honest author's grants and log entries, and checkpoints that decide the log in stages.
+/// Adds an honest author's grants and log entries, and bank checkpoints that settle the log in
+/// stages.
 fn add_honest_author(
     rng: &mut SeededRng,
     reached: &mut Coverage,
@@ -126,7 +127,8 @@ fn add_honest_author(
     items.base.push(grant_with(writer.id, 0, |_| {}));
     let serials = 1 + rng.below(3) as u16;
     for serial in 1..=serials {
-        // Lower serials tend to expire first. The last bulletin is at epoch 30.
+        // Grants with lower serial numbers tend to expire first. The bank's clock advances to
+        // `START + 30 * EPOCH` at most.
         let claim = START + u32::from(serial) * (5 + rng.below(20) as u32) * EPOCH;
         items.records.push(grant_with(writer.id, serial, |grant| {
             grant.expiry = START + EPOCH;
@@ -167,8 +169,8 @@ fn add_honest_author(
     }
 }
 
-/// Adds checkpoints with an advancing settled frontier. An entry listed as settled beyond the
-/// frontier stays settled in later checkpoints.
+/// Adds bank checkpoints that each cover more of the log. An entry listed as settled out of order
+/// stays settled in later checkpoints.
 fn add_checkpoints(
     rng: &mut SeededRng,
     reached: &mut Coverage,
@@ -182,8 +184,7 @@ fn add_checkpoints(
         frontier += rng.below(12) as usize;
         let Some(last) = written.get(frontier) else { break };
         let beyond = written.iter().zip(&settled).skip(frontier + 1).filter(|(_, yes)| **yes);
-        // The first checkpoint lists nothing beyond its frontier; later ones list all settled
-        // entries.
+        // The first checkpoint lists no entries settled out of order; later ones list them all.
         let named: Vec<_> =
             beyond.filter(|_| version > 1).map(|(one, _)| (&one.claim, Outcome::Settled)).collect();
         reached.count("settled beyond the frontier", named.len());
@@ -287,8 +288,8 @@ pub(crate) fn wild(rng: &mut SeededRng, reached: &mut Coverage) -> Items {
             }
         }
         for _ in 0..rng.below(3) {
-            // Random bulletins: duplicate epochs, bank time that goes backwards, and restricted
-            // certificates.
+            // Add random bank bulletins, with duplicate numbers, times that go backwards and
+            // revoked signing certificates.
             let (epoch, certificate) = (rng.below(40) as u32, 1 + rng.below(3) as u16);
             let time = START + rng.below(u64::from(epoch) + 1) as u32 * EPOCH;
             items.records.push(bulletin_with(bank, epoch, time, |bulletin| {
@@ -372,7 +373,7 @@ fn add_faulty_records(rng: &mut SeededRng, items: &mut Items, bank: BankNumber, 
             record.salt = [salt; 16];
             record.frontier = Some(Frontier { sequence: frontier, hash: Hash([3; 32]) });
         }));
-        // A freeze signed with a stolen key: certificate 1 is valid only up to epoch 50.
+        // A freeze signed with a stolen key: certificate 1 is valid only up to bulletin number 50.
         items.records.push(freeze_with(id, |freeze| freeze.epoch = 51));
     }
     if rng.one_in(4) {

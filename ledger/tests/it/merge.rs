@@ -2,7 +2,7 @@
 //! (docs/decisions/0003-merge-replicas-as-a-join.md).
 //!
 //! With honest banks, merging is commutative, associative and idempotent. With faulty banks it is
-//! still idempotent, and repeated exchange converges on one core set.
+//! still idempotent, and repeated exchange converges on one replicated state.
 
 use crate::generate::{self, Coverage, Items, over_seeds};
 use crate::world::{A, Node, Writer, certificate, checkpoint_with, grant, id};
@@ -12,8 +12,7 @@ use hundi_ledger::record::checkpoint::{Name, Outcome, tag};
 use hundi_ledger::record::item::Item;
 use hundi_seeded::SeededRng;
 
-/// Describes a node's replicated core set line by line, so that a failed assertion shows what
-/// differs.
+/// Describes a node's replicated state line by line, so that a failed assertion shows what differs.
 fn content(node: &Node) -> Vec<String> {
     let replica = &node.replica;
     let mut lines: Vec<String> =

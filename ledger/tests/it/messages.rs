@@ -52,7 +52,8 @@ fn payment_offers_match_vectors() {
         let records: Vec<Vec<u8>> = offer.records.iter().map(|item| item.to_vec()).collect();
         assert_eq!(records, rows(&row["records"]).iter().map(unhex).collect::<Vec<_>>());
         assert_eq!(offer.entry.to_vec(), unhex(&row["entry"]));
-        // An offer is self-contained: it gives an empty node the payer's grant and checkpoint.
+        // A payment offer is self-contained: it gives an empty node the payer's grant and
+        // checkpoint.
         let Ok(Item::Entry(entry)) = Item::decode(&network, &offer.entry) else { panic!() };
         let payer = entry.header().author;
         let node = Node::with(&records);
@@ -91,7 +92,7 @@ pub(crate) fn sum(elements: &[[u8; 32]]) -> Vec<u8> {
 }
 
 #[test]
-fn accumulators_match_vectors() {
+fn set_hashes_match_test_vectors() {
     for row in rows(&file("digests.json")["accumulators"]) {
         let elements: Vec<[u8; 32]> = rows(&row["elements"]).iter().map(array).collect();
         let sum = sum(&elements);
@@ -111,7 +112,7 @@ fn evidence_parts(of: &Node, author: &AuthorId) -> Option<[[u8; 32]; 2]> {
     (freeze.is_some() || proven).then(|| [freeze.unwrap_or([0; 32]), [u8::from(proven); 32]])
 }
 
-/// Recomputes the set element of a bank or author: a hash over the ids of its stored records.
+/// Recomputes the state hash of a bank or author from the ids of its stored records.
 fn element(of: &Node, subject: &Subject) -> [u8; 32] {
     let mut parts = Vec::new();
     let name = match subject {
@@ -135,7 +136,8 @@ fn element(of: &Node, subject: &Subject) -> [u8; 32] {
     hash("hundi v1 core element", &[&name, parts.as_flattened()])
 }
 
-/// Recomputes an author's evidence element, which covers only its freeze and double-spend proof.
+/// Recomputes the hash that covers only an author's freeze and whether it is a proven double
+/// spender.
 fn evidence_element(of: &Node, author: &AuthorId) -> [u8; 32] {
     let parts = evidence_parts(of, author).unwrap();
     hash("hundi v1 evidence", &[&author.to_bytes(), parts.as_flattened()])
@@ -147,7 +149,8 @@ pub(crate) fn position(author: &AuthorId) -> u64 {
     u64::from_be_bytes(keyed(&key, &author.to_bytes()))
 }
 
-/// Asserts that a test vector row has the expected element and link-specific tags for `subject`.
+/// Asserts that a test vector row has the expected state hash and per-link short hashes for a bank
+/// or author.
 fn check_row(row: &Value, subject: &Subject, element: [u8; 32], link: &[u8; 32]) {
     let key = |purpose| messages::session_key(purpose, link);
     assert_eq!(element, array(&row["element"]));

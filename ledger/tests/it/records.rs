@@ -22,7 +22,7 @@ fn samples() -> Vec<(String, Item)> {
 }
 
 #[test]
-fn mutated_record_is_rejected_or_differs() {
+fn mutated_record_is_rejected_or_decodes_differently() {
     let (network, trust) = (world::network().id(), trust());
     let mut counts: BTreeMap<&str, [u32; 3]> = BTreeMap::new();
     for (name, item) in samples() {

@@ -54,7 +54,7 @@ fn frozen(node: &Node) -> BTreeSet<AuthorId> {
 }
 
 #[test]
-fn scoped_core_holds_only_authors_in_range() {
+fn partial_replica_stores_only_authors_in_its_range() {
     let items = sample_items(0..200);
     let full = Node::with(&items);
     let mut seen = BTreeSet::new();
@@ -72,7 +72,7 @@ fn scoped_core_holds_only_authors_in_range() {
 }
 
 #[test]
-fn scoped_nodes_converge_on_shared_range() {
+fn partial_replicas_converge_on_shared_author_range() {
     let items = sample_items(0..300);
     let eighth = Range::new(3, 0b101 << 61).unwrap();
     let scopes = [
@@ -114,10 +114,10 @@ fn scoped_nodes_converge_on_shared_range() {
 }
 
 #[test]
-fn out_of_scope_eviction_spares_pinned_authors() {
+fn partial_replica_never_evicts_pinned_authors() {
     let kept = author(A, 1);
     let positions = Positions::new(&network().id());
-    // Choose a scope that excludes the pinned author.
+    // Choose a range of authors that excludes the pinned author.
     let at = (0..4).find(|at| !quarter(*at).contains(positions.of(&kept))).unwrap();
     let mut node = scoped(quarter(at), &[kept], &[certificate(A, 1, &[]), grant(kept, 0)]);
     let cheat = (2..)
@@ -142,10 +142,11 @@ fn out_of_scope_eviction_spares_pinned_authors() {
     assert_eq!(grants.count(), known + 1, "the cheat has two");
 }
 
-/// A phone forwards a cached out-of-scope entry, with its author's grants, to a node whose scope
-/// includes it. Entries already marked as offered on the link are not sent again.
+/// A phone forwards a cached entry whose author is outside the phone's range, with the author's
+/// grants, to a node whose range includes it. Entries already marked as offered on the link are not
+/// sent again.
 #[test]
-fn out_of_scope_entries_are_relayed_from_cache() {
+fn partial_replica_relays_entries_from_outside_its_range() {
     let positions = Positions::new(&network().id());
     let mut writers = (0..).map(|number| Writer::new(A, number));
     let mut writer = writers.find(|it| !quarter(0).contains(positions.of(&it.id))).unwrap();
@@ -166,10 +167,11 @@ fn out_of_scope_entries_are_relayed_from_cache() {
     assert_eq!((met.done, met.items), ([Some(true); 2], 0));
 }
 
-/// The phone caches two entries of an out-of-scope author: a cloned key's payment at an already
-/// decided sequence number, and a much later payment. Both must reach the peer.
+/// The phone caches two entries of an author outside its range: a cloned key's payment at a
+/// sequence number that the bank has already processed, and a much later payment. Both must reach
+/// the peer.
 #[test]
-fn disputed_entry_does_not_block_later_payment() {
+fn conflicting_entry_does_not_block_relaying_later_payment() {
     let positions = Positions::new(&network().id());
     let mut writers = (0..).map(|number| Writer::new(A, number));
     let payer = writers.find(|it| !quarter(0).contains(positions.of(&it.id))).unwrap();
@@ -195,9 +197,9 @@ fn disputed_entry_does_not_block_later_payment() {
     }
 }
 
-/// Gives a scoped phone `frozen` freezes and then two payments, all from out-of-scope authors.
-/// Returns the number of cached items, and whether the phone detects a double spend by the first
-/// payer.
+/// Gives a phone with a partial replica `frozen` freezes and then two payments, all for authors
+/// outside its range. Returns the number of cached entries, and whether the phone detects a double
+/// spend by the first payer.
 fn cache_after_freezes(frozen: usize) -> (usize, bool) {
     let positions = Positions::new(&network().id());
     let mut outside = (0..)
@@ -221,7 +223,7 @@ fn cache_after_freezes(frozen: usize) -> (usize, bool) {
 }
 
 #[test]
-fn freezes_do_not_crowd_out_payers() {
+fn many_frozen_authors_leave_cache_room_for_payments() {
     for frozen in [0, OUTSIDE_AUTHORS_MAX - 2, OUTSIDE_AUTHORS_MAX, 2 * OUTSIDE_AUTHORS_MAX] {
         assert_eq!(cache_after_freezes(frozen), (2, true), "{frozen} frozen");
     }

@@ -56,8 +56,8 @@ mod reference {
         text
     }
 
-    /// Builds a body whose IV commits to `payee` and `text`, with a zeroed view tag and wrapped
-    /// key.
+    /// Builds an encrypted body whose IV commits to `payee` and `text`, with zeros in place of the
+    /// payee's recognition tag and wrapped key.
     pub(crate) fn body(key: &[u8; 32], header: &Header, payee: &[u8; 34], text: &[u8]) -> Vec<u8> {
         let iv = iv(key, header, payee, text);
         [&iv[..], &[0; 33], &stream(key, &iv, text)].concat()
@@ -73,8 +73,8 @@ fn only_bank_and_payee_can_decrypt_body() {
     let opened = seal::open(&network, &header, &body, &bank).unwrap();
     assert_eq!(opened.plaintext, plaintext);
     assert_eq!(seal::open_as_payee(&network, &header, &body, &as_payee()).unwrap(), opened);
-    // A third party matches the one-byte view tag 1 time in 256, and then fails the commitment
-    // check.
+    // A third party matches the one-byte recipient tag 1 time in 256, and then fails the key
+    // commitment check.
     let mut past_the_tag = 0;
     for n in 0..2_000u16 {
         let mut secret = [0x55; 32];
@@ -94,7 +94,7 @@ fn only_bank_and_payee_can_decrypt_body() {
 }
 
 #[test]
-fn receipt_discloses_nonstandard_content_key() {
+fn receipt_gives_bank_key_that_it_cannot_derive() {
     let (network, header) = (network(), header(4));
     let plaintext = world::payment_plaintext("16 bytes of memo");
     // Encrypt with a key that the bank cannot derive, so that only the payee can read the body.
@@ -270,7 +270,7 @@ fn only_bank_can_decrypt_grant_request() {
 }
 
 #[test]
-fn small_order_sealing_keys_are_rejected() {
+fn small_order_x25519_keys_are_rejected() {
     for (name, key) in crafted::small_order_sealing_keys() {
         for who in ["payer", "bank_1"] {
             assert!(sealing(who).agree(&key).is_err(), "{name}");

@@ -81,7 +81,7 @@ impl MessageChecker<'_> {
         self.node.replica.head_elements().collect()
     }
 
-    /// Returns the authors in a sync range, each with its set element.
+    /// Returns the authors in a key range, each with its state hash.
     fn authors(&self, range: &Value) -> Vec<(AuthorId, Hash)> {
         let (bits, first) = bounds(range);
         let inside = |author: &AuthorId| {
@@ -198,7 +198,7 @@ impl MessageChecker<'_> {
         hex(keyed::<2>(&self.key("tag"), &ids))
     }
 
-    /// Returns the expected JSON of an author's state vector, as sent in a `have` message.
+    /// Returns the expected JSON of an author's inventory, as sent in a `have` message.
     fn expected_vector(&self, author: &Author) -> Value {
         let ids: Vec<Hash> = author.grants().map(|grant| grant.id()).collect();
         let serials: Vec<u16> = author.grants().map(|grant| grant.serial.0).collect();
@@ -259,7 +259,7 @@ impl MessageChecker<'_> {
         assert_eq!(json!(bulletin), said["bulletin"]);
     }
 
-    /// Returns the 8-byte keyed tags of all cached items.
+    /// Returns the 8-byte keyed hashes of the node's cached entries and receipts.
     fn cached(&self) -> Vec<[u8; 8]> {
         let ids = self.node.replica.cached().map(|(_, id)| id);
         ids.map(|id| keyed(&self.key("tag"), &id.0)).collect()

@@ -33,7 +33,7 @@ fn permutations<T: Copy>(items: &mut [T], from: usize, visit: &mut impl FnMut(&[
 }
 
 #[test]
-fn crafted_signature_decides_batch_at_any_position() {
+fn batch_result_matches_crafted_signature_at_any_position() {
     for row in rows() {
         assert_eq!(
             verify(&row.key, &row.message, &row.signature).is_ok(),
@@ -53,7 +53,7 @@ fn crafted_signature_decides_batch_at_any_position() {
 }
 
 #[test]
-fn key_cache_does_not_change_result() {
+fn public_key_cache_does_not_change_verification_result() {
     let rows = rows();
     let mut verifier = Verifier::default();
     for row in &rows {
@@ -73,7 +73,7 @@ fn key_cache_does_not_change_result() {
 }
 
 #[test]
-fn verify_ahead_does_not_change_result() {
+fn batch_preverification_does_not_change_verification_result() {
     for row in rows() {
         let items = [honest(1), triple(&row), honest(2)];
         let mut verifier = Verifier::default();
@@ -92,7 +92,7 @@ fn verify_ahead_does_not_change_result() {
 }
 
 #[test]
-fn result_cache_does_not_change_result() {
+fn caching_valid_signatures_does_not_change_verification_result() {
     let mut verifier = Verifier::remembering();
     for row in rows() {
         let items = [honest(1), triple(&row), honest(2)];
@@ -121,7 +121,7 @@ fn result_cache_does_not_change_result() {
 fn batch_result_is_independent_of_order() {
     let rows = rows();
     let mut batches = 0;
-    // Batch each row with three others, seven rows apart, to mix valid and invalid signatures.
+    // Batch each test case with three others, seven apart, to mix valid and invalid signatures.
     for start in 0..rows.len() {
         let mut chosen: Vec<&Row> =
             (0..4).map(|step| &rows[(start + 7 * step) % rows.len()]).collect();
@@ -190,7 +190,7 @@ fn crafted_signatures_expose_dalek_inconsistency() {
 }
 
 #[test]
-fn torsion_signed_entries_verify_singly_and_batched() {
+fn signatures_with_torsion_component_verify_singly_and_batched() {
     let network = world::network().id();
     let entries = world::entries(&network);
     let payer = world::signing("payer").to_seed();

@@ -185,7 +185,8 @@ fn sync_converges_with_honest_banks() {
         let mut merged = nodes[0].clone();
         merged.merge(&nodes[1]);
         let mut log = sync_pair(&mut nodes, 1);
-        // Newly received records may admit further items, which need a second session.
+        // Newly received grants or checkpoints may make further entries acceptable, which need a
+        // second session.
         if log.done != [Some(true); 2] {
             reached.count("second contact", 1);
             log = sync_pair(&mut nodes, 2);
@@ -312,7 +313,7 @@ fn empty_node_syncs_in_one_session() {
 }
 
 #[test]
-fn decided_entries_are_not_resent() {
+fn entries_settled_by_bank_are_not_resent() {
     for reverse in [false, true] {
         let (mut nodes, mut writer) = pair();
         let written: Vec<_> = (0..8).map(|_| writer.pay(1)).collect();
@@ -347,7 +348,7 @@ fn decided_entries_are_not_resent() {
 }
 
 #[test]
-fn own_entries_beyond_peer_window_are_synced() {
+fn own_entries_beyond_peer_sequence_limit_are_synced() {
     let (mut nodes, mut writer) = pair();
     let written: Vec<_> = (0..60).map(|_| writer.append(Kind::REFUND, 0, 0, b"")).collect();
     nodes[0].ingest(&checkpoint_at(writer.id, 1, &written[49].claim)).unwrap();
@@ -405,7 +406,7 @@ fn freezes_and_proofs_are_sent_before_entries() {
 
 #[test]
 fn large_freeze_set_syncs_only_missing_items() {
-    // Use more freezes than one message could list by tag.
+    // Use more freezes than one message could list by short id.
     let mut records = vec![certificate(A, 1, &[])];
     for number in 0..2_100 {
         records.push(grant(author(A, number), 0));
@@ -422,7 +423,7 @@ fn large_freeze_set_syncs_only_missing_items() {
 }
 
 #[test]
-fn cache_is_offered_once_after_core() {
+fn cached_receipts_are_offered_last_and_once_per_link() {
     let (mut nodes, mut writer) = pair();
     let one = writer.pay(1);
     nodes[0].ingest(&one.bytes).unwrap();
@@ -448,7 +449,7 @@ fn cache_is_offered_once_after_core() {
 }
 
 #[test]
-fn item_budget_limits_only_relayed_entries() {
+fn relay_budget_limits_only_other_authors_entries() {
     let (mut nodes, mut writer) = pair();
     for _ in 0..9 {
         nodes[0].ingest(&writer.pay(1).bytes).unwrap();
@@ -465,7 +466,7 @@ fn item_budget_limits_only_relayed_entries() {
 /// Invariant I8: a session verifies at most three conflicting entries per author, however many the
 /// author signs.
 #[test]
-fn equivocation_flood_costs_three_verifications() {
+fn flood_of_conflicting_entries_costs_three_signature_checks() {
     let (nodes, mut writer) = pair();
     let [_, mut node] = nodes;
     let honest = writer.pay(5);
@@ -483,7 +484,8 @@ fn equivocation_flood_costs_three_verifications() {
     }
     assert!(node.proven(&writer.id));
     assert_eq!((verified, passed), (PROVEN_VERIFICATIONS_PER_SESSION_MAX, 3));
-    // Verification is also bounded for entries beyond the carry window and for forged entries.
+    // Signature checks are also bounded for forged entries, and for entries whose sequence number
+    // is too high to be relayed.
     let (mut session, _) = Session::open(false, &[2; 32], &node.replica, &node.shelf, unlimited());
     let other = Writer::new(A, 2);
     node.ingest(&grant(other.id, 0)).unwrap();
@@ -503,7 +505,7 @@ fn equivocation_flood_costs_three_verifications() {
 
 /// The limit of three verifications applies to each proven double spender separately.
 #[test]
-fn verification_limit_is_per_author() {
+fn signature_check_limit_applies_per_double_spender() {
     let mut records = vec![certificate(A, 1, &[])];
     let mut nodes = [Node::default(), Node::default()];
     let mut entries = Vec::new();

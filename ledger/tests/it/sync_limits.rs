@@ -30,7 +30,7 @@ pub(crate) struct ContactOutcome {
     pub(crate) items: usize,
     longest: usize,
     memory: usize,
-    /// Keys of the cached items that each side has marked as offered on the link.
+    /// Keys of the cached entries and receipts that each side has marked as offered on the link.
     pub(crate) offered: [BTreeSet<Key>; 2],
 }
 
@@ -140,7 +140,7 @@ fn branches(fork: u32, heights: [u32; 2]) -> [Vec<Vec<u8>>; 2] {
 /// When two nodes hold diverging logs of any length, both must obtain the double-spend proof at
 /// most one round trip later than honest entries would have synced.
 #[test]
-fn diverging_logs_yield_proof_on_both_sides() {
+fn diverging_logs_give_both_nodes_double_spend_proof() {
     let mut forks = 0;
     for fork in [0, 1, 4, 9] {
         for a in [fork + 1, fork + 2, 12] {
@@ -162,10 +162,11 @@ fn diverging_logs_yield_proof_on_both_sides() {
                     }
                     true
                 });
-                // Four turns (symbols, vector, items and wants, items), plus one for the proof.
+                // Allow four turns (set reconciliation, inventories, records and requests,
+                // requested records), plus one for the double-spend proof.
                 let proven_at = proven_at.expect("both have the proof");
                 assert!(proven_at <= 5, "fork {fork}, heights {a} and {b}: {proven_at} turns");
-                // Some entries are sent a second time, as cached items.
+                // Some entries are sent a second time, when the peers exchange their caches.
                 assert!(met.items <= 2 * (a + b) as usize, "{} items", met.items);
                 forks += 1;
             }
@@ -199,8 +200,8 @@ fn sync_sends_only_missing_entries() {
     }
 }
 
-/// A later certificate revokes a checkpoint, so the entries that it decided are undecided again and
-/// must sync to a peer that lacks them. Found by the fuzz target `session`.
+/// A later certificate revokes a bank checkpoint, so the entries that it settled are pending again
+/// and must sync to a peer that lacks them. Found by the fuzz target `session`.
 #[test]
 fn entries_under_revoked_checkpoint_sync_again() {
     for side in [0, 1] {
@@ -267,10 +268,10 @@ fn pair_missing_payments(authors: u32) -> [Node; 2] {
     nodes
 }
 
-/// After the first batch, a turn with vectors or wants starts no new range streams until an item
-/// has been sent. A session that is cut early then still makes progress.
+/// After the first batch, a turn that carries inventories or requests starts reconciling no new key
+/// ranges until a record has been sent. A session that is cut early then still makes progress.
 #[test]
-fn items_are_sent_before_further_ranges() {
+fn records_are_sent_before_more_ranges_are_reconciled() {
     let is_first = |message: &[u8]| {
         let prefix = usize::from(message[1]).div_ceil(8);
         message[2 + prefix..4 + prefix] == [0, 0]
@@ -328,7 +329,7 @@ fn own_entries_sync_first() {
 }
 
 #[test]
-fn symbols_in_opening_save_half_round_trip() {
+fn reconciling_in_first_message_saves_half_round_trip() {
     // Counts how often the direction of traffic changes before the last item is sent.
     let changes = |differs| {
         let mut nodes = node_pair(1_000, 5);
@@ -355,7 +356,7 @@ fn symbols_in_opening_save_half_round_trip() {
 
 /// Corrupted reconciliation symbols fail to decode, so the session falls back to comparing ranges.
 #[test]
-fn corrupt_symbols_fall_back_to_ranges() {
+fn corrupt_reconciliation_symbols_fall_back_to_range_comparison() {
     for large in [false, true] {
         let mut nodes = if large { node_pair(60, 150) } else { node_pair(300, 7) };
         let mut rng = SeededRng::split_mix(7);
@@ -406,7 +407,7 @@ fn tampering_never_causes_false_in_sync() {
 }
 
 #[test]
-fn endless_symbol_streams_are_cut_off() {
+fn endless_reconciliation_symbols_abort_session() {
     let node = node_pair(50, 0)[0].clone();
     let mut session = Session::open(true, &[1; 32], &node.replica, &node.shelf, unlimited()).0;
     let mut handle = |bytes: &[u8]| session.handle(bytes, &node.replica, &node.shelf);
@@ -422,7 +423,8 @@ fn endless_symbol_streams_are_cut_off() {
         start = (start + 100) % 1_000;
     };
     assert_eq!(error, SyncError::TooManySymbols);
-    // Endless requests for more symbols get bounded replies and exhaust the work budget.
+    // Endless requests for more set-reconciliation symbols get bounded replies and exhaust the work
+    // budget.
     let stubborn = |looks_max| {
         let config = Config { looks_max, ..unlimited() };
         let (mut session, _) = Session::open(false, &[1; 32], &node.replica, &node.shelf, config);
@@ -455,8 +457,8 @@ fn endless_symbol_streams_are_cut_off() {
     assert!(symbols < 60 * 1_024 * SYMBOL_BYTES, "one answer a turn at most");
 }
 
-/// A small request must not be amplified: symbols are sent only for streams already started, up to
-/// the per-turn limit, and every lookup counts against the work budget.
+/// A small request must not be amplified: set-reconciliation symbols are sent only for streams
+/// already started, up to the per-turn limit, and every lookup counts against the work budget.
 #[test]
 fn small_requests_are_not_amplified() {
     let node = node_pair(50, 0)[0].clone();
@@ -471,7 +473,7 @@ fn small_requests_are_not_amplified() {
     let mut handle = |bytes: &[u8]| session.handle(bytes, &node.replica, &node.shelf).unwrap();
     for number in 0..500u16 {
         let [high, low] = number.to_be_bytes();
-        handle(&[TAG_MORE, 16, high, low, 200, 3]); // No stream was started for these.
+        handle(&[TAG_MORE, 16, high, low, 200, 3]); // No stream was started for these key ranges.
     }
     handle(&[TAG_MORE, 0, 200, 3]);
     let symbols: usize = handle(&MORE)
@@ -482,7 +484,8 @@ fn small_requests_are_not_amplified() {
         })
         .sum();
     assert!((1..=1_024).contains(&symbols), "{symbols}: of the one stream that was begun");
-    // The head ask (13) and cache offer (8) messages also count against the work budget.
+    // Requests for priority records (tag 13) and offers of cached records (tag 8) also count
+    // against the work budget.
     for message in [vec![13, 1, 0, 0, 0, 0], vec![8, 1, 0, 1, 1, 1, 1, 1, 1, 1, 1]] {
         let mut node = node.clone();
         let writer = Writer::new(A, 1);
@@ -496,7 +499,8 @@ fn small_requests_are_not_amplified() {
     }
 }
 
-/// A request with an invalid vector index is ignored, and a repeated request is answered once.
+/// A request that refers to an inventory that was never sent is ignored, and a repeated request is
+/// answered once.
 #[test]
 fn duplicate_item_requests_are_answered_once() {
     let base = [certificate(A, 1, &[]), grant(author(A, 1), 0), grant(author(A, 1), 1)];
@@ -589,7 +593,8 @@ fn messages_respect_link_size_limit() {
         let config = || Config { message_bytes_max: bytes_max, ..unlimited() };
         let met = run_session(&mut nodes, 1, [config(), config()], |_, _, _| true);
         assert_eq!(met.done, [Some(true); 2]);
-        // The message that carries the sketch cannot be split, so it may exceed the limit.
+        // The message that carries the set-difference estimate cannot be split, so it may exceed
+        // the limit.
         assert!(met.longest <= bytes_max.max(520), "{} of {bytes_max}", met.longest);
     }
 }
@@ -617,10 +622,11 @@ fn concurrent_gossip_does_not_break_session() {
     }
 }
 
-/// A peer knows the link's short-id key, so it can craft two authors with colliding tags. The
-/// collision may only delay those authors' sync, and only on that link.
+/// A peer knows the key from which a link's short author ids are derived, so it can craft two
+/// authors whose ids collide. The collision may only delay those authors' sync, and only on that
+/// link.
 #[test]
-fn author_tag_collision_only_delays_sync() {
+fn short_author_id_collision_only_delays_sync() {
     let link = 5;
     let short = blake3::derive_key("hundi v1 sync short id", &[link; 32]);
     let prime = (1u64 << 40) - 87;

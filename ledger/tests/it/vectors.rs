@@ -297,7 +297,7 @@ fn invalid_vectors_fail_with_expected_error() {
 }
 
 #[test]
-fn only_valid_clearing_vector_is_accepted() {
+fn only_valid_interbank_clearing_vector_is_accepted() {
     let (trust, file) = (trust(), file("clearing.json"));
     let network = trust.network().id();
     let bytes = json::unhex(&file["bytes"]);
@@ -314,7 +314,7 @@ fn only_valid_clearing_vector_is_accepted() {
 }
 
 #[test]
-fn largest_clearing_round_trips() {
+fn largest_interbank_clearing_record_round_trips() {
     let payments = (0..CLEARED_AT_ONCE_MAX).map(|at| {
         let mut entry = [0; 32];
         entry[..8].copy_from_slice(&(at as u64).to_be_bytes());

@@ -141,10 +141,11 @@ fn valid_payment_is_accepted() {
     let mut scene = Fixture::new().expects(request_for(20));
     (scene.entry, scene.previous) = (first().entry, None);
     assert_eq!(scene.judge(), ACCEPT);
-    // The payment directly follows the checkpoint's settled frontier.
+    // The payment directly follows the last entry that the bank's checkpoint has settled.
     let scene = Fixture::new().with_items(&[checkpoint_at(author(A, 1), 3, &first().claim)]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 0, checkpoint: 3, unsure: false });
-    // The payee holds all freezes that the bulletin covers, so it reports the bulletin's epoch.
+    // The payee holds all freezes that the bank's bulletin covers, so it reports that bulletin's
+    // number.
     let scene = Fixture::new().with_items(&[bulletin_with(A, 4, START + 50, |_| {})]);
     assert_eq!(scene.judge(), Judgement::Accept { freezes_epoch: 4, checkpoint: 0, unsure: false });
     let scene = Fixture::with_grant(|grant| grant.flags = FLAG_BEARER);
@@ -168,7 +169,7 @@ fn payment_outside_grant_validity_is_deferred() {
     assert_eq!(scene.judge(), ACCEPT, "its last second");
     scene.now = START + 86_401;
     assert_eq!(scene.judge(), not_now(DeferReason::Expired));
-    // Bank time from a bulletin overrides a local clock that is behind.
+    // The time in the bank's signed bulletin overrides a local clock that is behind.
     let late = START + 2 * 86_400;
     let scene = Fixture::new().expects(any).with_items(&[bulletin_with(A, 48, late, |_| {})]);
     assert_eq!((scene.now, scene.judge()), (NOW, not_now(DeferReason::Expired)));
@@ -274,7 +275,8 @@ fn payment_must_be_consistent_with_checkpoint() {
     let accepted = Judgement::Accept { freezes_epoch: 0, checkpoint: 1, unsure: false };
     assert_eq!(scene(&total(20)).judge(), accepted);
 
-    // The first payment after the settled frontier must start exactly at the checkpoint's total.
+    // The first payment after the last settled entry must start exactly at the checkpoint's spent
+    // total.
     let frontier = |total| {
         move |record: &mut hundi_ledger::record::checkpoint::Checkpoint| {
             record.frontier = Some(Frontier { sequence: 0, hash: first().claim.id });
@@ -291,7 +293,7 @@ fn payment_must_be_consistent_with_checkpoint() {
     });
     none.previous = None;
     assert_eq!(none.judge(), refuse(RefusedContradiction), "a serial that is new starts at 0");
-    // Once the checkpoint lists a higher grant serial, the lower one is closed, whatever its total.
+    // Once the checkpoint lists a newer grant, the older one is closed, whatever its total.
     let left = scene(&|record| {
         frontier(20)(record);
         let mut both = record.live.to_vec();
@@ -314,10 +316,10 @@ fn payment_must_be_consistent_with_checkpoint() {
     assert_eq!(named.judge(), not_now(DeferReason::Decided));
 }
 
-/// The newest checkpoint applies, in any arrival order. Sending an older one with a payment cannot
-/// reopen entries that the bank has since decided.
+/// The newest bank checkpoint applies, in any arrival order. Sending an older one with a payment
+/// cannot reopen entries that the bank has since processed.
 #[test]
-fn stale_checkpoint_does_not_reopen_decided_entries() {
+fn stale_checkpoint_does_not_reopen_settled_entries() {
     let payer = Writer::new(A, 1);
     let old = checkpoint_with(payer.id, 1, |record| record.carry_to = 30);
     let new = checkpoint_with(payer.id, 2, |record| {
@@ -336,7 +338,7 @@ fn stale_checkpoint_does_not_reopen_decided_entries() {
 }
 
 #[test]
-fn sequence_window_and_unsettled_limit_are_enforced() {
+fn payee_enforces_sequence_range_and_unsettled_payment_limit() {
     let late = |grant: &mut Grant| (grant.first_sequence, grant.carry_to) = (2, 40);
     assert_eq!(
         Fixture::with_grant(late).judge(),
@@ -370,7 +372,7 @@ fn sequence_window_and_unsettled_limit_are_enforced() {
 }
 
 #[test]
-fn cap_limit_and_penalty_are_enforced() {
+fn payee_enforces_spending_limit_and_shrinking_payment_cap() {
     let pay = |minor: u64| {
         Fixture::new()
             .with_header(|header| {
@@ -478,8 +480,9 @@ fn refund_is_checked_against_original() {
 }
 
 #[test]
-fn revoked_bulletin_does_not_raise_freezes_epoch() {
-    // This bulletin is from epoch 90, but certificate 2 revokes its signing key after epoch 1.
+fn revoked_bulletin_does_not_mark_freeze_list_current() {
+    // This bulletin has number 90, but certificate 2 revokes its signing key for all numbers after
+    // 1.
     let lie = bulletin_with(A, 90, START + 60, |_| {});
     let scene = Fixture::new().with_items(&[lie, certificate(A, 2, &[(1, 1)])]);
     assert_eq!(scene.judge(), ACCEPT);

@@ -23,9 +23,9 @@ use hundi_ledger::trust::VerifiedItem;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
-/// Start of bank time in the test network, in Unix seconds.
+/// Start time of the test network, in Unix seconds.
 pub(crate) const START: u32 = 1_700_000_000;
-/// Length of a bank epoch, in seconds.
+/// Length of an epoch (the interval between a bank's signed time updates), in seconds.
 pub(crate) const EPOCH: u32 = 3_600;
 /// Number of the first test bank.
 pub(crate) const A: BankNumber = BankNumber(1);
@@ -109,8 +109,8 @@ pub(crate) fn signed<T: Record>(
     wrap(sign(&id(), record, key).unwrap().into_inner()).encode()
 }
 
-/// Returns an encoded certificate with both roles. `bounds` lists earlier certificates as (number,
-/// last valid epoch).
+/// Returns an encoded certificate that may sign every bank record. `bounds` revokes earlier
+/// certificates, each given as (number, last valid epoch).
 pub(crate) fn certificate(bank: BankNumber, number: u16, bounds: &[(u16, u32)]) -> Vec<u8> {
     certificate_with(bank, number, bounds, |_| {})
 }
@@ -140,8 +140,8 @@ pub(crate) fn certificate_with(
     signed(record, &root(bank), Item::Certificate)
 }
 
-/// Returns a default grant. Serial 0 is a non-expiring enrolment grant; any other has a limit of
-/// 1,000 and is valid for one day.
+/// Returns a default grant. Serial number 0 is a non-expiring enrolment grant; any other has a
+/// limit of 1,000 and is valid for one day.
 pub(crate) fn grant_record(author: AuthorId, serial: u16) -> Grant {
     let enrolment = serial == 0;
     Grant {
@@ -185,8 +185,8 @@ pub(crate) fn grant_with(
     signed(record, &key, Item::Grant)
 }
 
-/// Returns an encoded checkpoint, edited by `change`. By default it decides no entries and has the
-/// same carry window as a default grant.
+/// Returns an encoded bank checkpoint, edited by `change`. By default it settles no entries and has
+/// the same relay limit (`carry_to`) as a default grant.
 pub(crate) fn checkpoint_with(
     author: AuthorId,
     number: u32,
@@ -209,8 +209,8 @@ pub(crate) fn checkpoint_with(
     signed(record, &key, Item::Checkpoint)
 }
 
-/// Returns an encoded checkpoint that settles all entries up to `last`, with the maximum carry
-/// window.
+/// Returns an encoded checkpoint that settles all entries up to `last`, with the highest relay
+/// limit (`carry_to`) allowed.
 pub(crate) fn checkpoint_at(author: AuthorId, number: u32, last: &Claim) -> Vec<u8> {
     checkpoint_with(author, number, |record| {
         record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
@@ -246,7 +246,8 @@ pub(crate) fn freeze_with(author: AuthorId, change: impl FnOnce(&mut Freeze)) ->
     signed(record, &key, Item::Freeze)
 }
 
-/// Returns an encoded bulletin, edited by `change`. By default its freeze list is empty.
+/// Returns an encoded bank bulletin (periodic signed status), edited by `change`. By default its
+/// freeze list is empty.
 pub(crate) fn bulletin_with(
     bank: BankNumber,
     epoch: u32,
@@ -333,7 +334,7 @@ impl Writer {
         SignedEntry { bytes, claim: entry.claim(), entry }
     }
 
-    /// Appends a payment of `minor` units under grant serial 1.
+    /// Appends a payment of `minor` currency units under grant number 1.
     pub(crate) fn pay(&mut self, minor: u64) -> SignedEntry {
         self.append(Kind::PAYMENT, 1, minor, b"")
     }
@@ -452,8 +453,8 @@ impl Node {
         self.apply(bytes).map(|applied| applied.status)
     }
 
-    /// Returns all stored items in dependency order: bank records, proofs, entries, then cached
-    /// items.
+    /// Returns all stored records in dependency order: bank records, double-spend proofs, entries,
+    /// then the best-effort cache.
     pub(crate) fn items(&self) -> Vec<Vec<u8>> {
         let rank = |key: &Key| match key {
             Key::Certificate(..) => 0,
@@ -494,7 +495,8 @@ impl Node {
         self.replica.is_proven(author)
     }
 
-    /// Returns the sequence numbers of an author's entries in the replicated core set.
+    /// Returns the sequence numbers of an author's stored entries, excluding those that are only
+    /// cached.
     pub(crate) fn core(&self, author: &AuthorId) -> Vec<u32> {
         let known = self.author(author);
         known.map_or(vec![], |known| known.entries().map(Claim::sequence).collect())

@@ -1,4 +1,5 @@
-//! The library's blocking interface: start-up, the message envelope, and the queues that Java polls.
+//! The library's blocking interface to Java: start-up, JSON request handling, and the event queues
+//! that Java polls.
 
 use crate::events::Events;
 use crate::incidents::Incidents;
@@ -22,7 +23,7 @@ pub struct App {
     failure: Mutex<Option<Refusal>>,
 }
 
-/// State that exists before the node has started.
+/// App state that exists even before the node has started, such as the queues that Java polls.
 #[derive(Default)]
 pub(crate) struct Shared {
     pub(crate) radio: Host,

@@ -29,8 +29,8 @@ const POLL_OVERLAP_S: u64 = 15 * 60;
 
 pub(crate) struct Background {
     state: Mutex<State>,
-    /// The earliest time for the next integrity report. Reports are sent at least a second apart,
-    /// because the bank orders them by whole seconds.
+    /// The earliest time for the next device integrity report. Reports are sent at least a second
+    /// apart, because the bank orders them by whole seconds.
     next_report: tokio::sync::Mutex<Instant>,
     /// Bank polling state. The lock is held during a poll.
     polls: tokio::sync::Mutex<Polls>,
@@ -153,8 +153,9 @@ async fn watch_bank_link(node: &Node, device: &Device) {
     }
 }
 
-/// Long-polls for family notices while the wallet is closed, because a spender may be waiting for
-/// approval. In data-saving mode, polls once per connection instead.
+/// Long-polls the bank for notices about spending by delegates and minors while the wallet UI is
+/// closed, because one of them may be waiting for approval. In data-saving mode, polls once per
+/// connection instead.
 async fn watch_family(node: &Node, device: &Device) {
     loop {
         let (mut cursor, mut pause) = (None, TICK);

@@ -12,8 +12,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::task::JoinHandle;
 
-/// Maximum number of concurrent peer links. A market may have dozens of phones on one Wi-Fi
-/// network.
+/// Maximum number of concurrent peer links. A busy marketplace may have dozens of phones on one
+/// Wi-Fi network.
 const LINKS_MAX: usize = 32;
 /// Maximum number of authors (payers) whose records stay in memory. The rest are read from the
 /// store.

@@ -16,8 +16,9 @@ const FILE: &str = "incidents.json";
 const CRASHES_FILE: &str = "crashes";
 /// Delay after which a wake-up alarm counts as missed, in seconds.
 const LATE_S: u64 = 30 * 60;
-/// Replaces [`LATE_S`] if the app is not exempt from battery optimisation, because Doze then delays
-/// and rate-limits alarms.
+/// Delay after which a wake-up alarm counts as missed if the app is not exempt from battery
+/// optimisation, in seconds. Longer than [`LATE_S`], because Android's Doze mode delays and
+/// rate-limits alarms.
 const INEXACT_LATE_S: u64 = 2 * 3_600;
 /// Time allowed for Android's boot broadcast to arrive after the phone is unlocked, in seconds.
 const BOOT_WAIT_S: u64 = 5 * 60;
@@ -173,7 +174,8 @@ impl Incidents {
             .then(|| Report { visits: self.visits, crashes: self.unreported.clone() })
     }
 
-    /// Removes the failures and visits in `report`, after the bank has accepted it.
+    /// Subtracts the failures and visit count in `report` from the unreported ones, after the bank
+    /// has accepted the report.
     pub(crate) fn acknowledge(&mut self, report: &Report, now: u32) {
         self.unreported.drain(..report.crashes.len().min(self.unreported.len()));
         (self.visits, self.reported_at) = (self.visits.saturating_sub(report.visits), now);
@@ -262,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_during_upload_stays_queued() {
+    fn failure_during_report_upload_stays_queued_for_next_report() {
         let mut incidents = Incidents::default();
         (0..3).for_each(|now| incidents.add_daily("scanning-failed/vivo".to_owned(), now));
         let report = incidents.report(DAY_S).unwrap();

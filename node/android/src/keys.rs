@@ -1,7 +1,7 @@
 //! Device keys at rest, encrypted with the data key that Android's Keystore wraps.
 //!
 //! File format 1: a 24-byte nonce, then the XChaCha20-Poly1305 ciphertext of the signing seed, the
-//! sealing secret and the bank number (little endian).
+//! X25519 (sealing) secret key and the bank number (little endian).
 
 use chacha20poly1305::XChaCha20Poly1305;
 use chacha20poly1305::aead::{Aead, KeyInit};

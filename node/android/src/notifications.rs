@@ -52,7 +52,8 @@ enum Kind {
     Requested,
     FailedIn,
     FailedOut,
-    /// Spending by a delegate or a minor. `title` is a translation key.
+    /// A notice about spending by a minor, or by a delegate who may use the account. `title` is a
+    /// translation key.
     Family {
         title: String,
         payee: Option<String>,
@@ -72,8 +73,9 @@ pub(crate) fn of_history(history: &History) -> Vec<Notice> {
     let notice = |payment: &Payment| {
         let is_refused = payment.verdict.as_ref().is_some_and(|it| it.starts_with("Refused"));
         let is_failed = is_refused || matches!(&*payment.state, "refused" | "rejected" | "lapsed");
-        // Distrust a payment without a claim deadline: it uses an enrolment grant, which never
-        // expires, so a lost key could sign refunds under it indefinitely.
+        // Distrust a payment without a deadline for reaching the bank. It is signed under the grant
+        // issued at enrolment, which never expires, so a lost key could sign such refunds
+        // indefinitely.
         let is_sure = !payment.unsure && payment.claim_until != u64::from(u32::MAX);
         let is_accepted = payment.state == "settled" || payment.state == "received" && is_sure;
         let kind = match (payment.direction == "in", is_failed) {
@@ -187,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn name_is_literal_and_language_defaults_to_english() {
+    fn notification_shows_name_verbatim_and_falls_back_to_english() {
         let event = &event(Kind::Received, "xx", true).unwrap()["notify"];
         assert_eq!([&event["title"], &event["text"]], ["₹12.50 has arrived", "from {sum}"]);
     }

@@ -82,7 +82,8 @@ impl Facts {
         failures: &[&'static str],
     ) -> Vec<&'static str> {
         let needs_location = self.bluetooth_supported && self.sdk < SDK_WITHOUT_LOCATION;
-        // These must be fixed in order, so only the first is shown.
+        // The Bluetooth problems must be fixed in this order, so only the first one that applies is
+        // shown.
         let bluetooth = [
             ("bluetooth-unsupported", !self.bluetooth_supported),
             ("nearby-permission", !self.nearby_permission),
@@ -206,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bluetooth_problems_appear_in_fix_order() {
+    fn bluetooth_problems_appear_in_order_user_must_fix_them() {
         let mut facts = Facts { sdk: 30, bluetooth_supported: true, ..Facts::default() };
         assert_eq!(facts.problems(true, &[])[..2], ["nearby-permission", "battery"]);
         facts.nearby_permission = true;
@@ -219,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn unreported_platform_has_no_problems_or_integrity_report() {
+    fn unknown_platform_state_yields_no_problems_or_integrity_report() {
         assert!(Facts::default().problems(true, &[]).is_empty());
         assert_eq!(Facts::default().integrity_report(), None);
     }

@@ -16,11 +16,13 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// Maximum duration of a background sync round.
 pub(crate) const ROUND_MAX: Duration = Duration::from_secs(25);
-/// Seconds until the next alarm before enrolment, and as a fallback in case a round never ends.
+/// Seconds until the next wake-up alarm if the phone is not enrolled, or in case a sync round never
+/// ends.
 const FALLBACK_S: u64 = 30 * 60;
 /// Interval between checks of whether a sync round has finished.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Time allowed for the bank link, which checks once a second, to start a due connection.
+/// Time allowed for the bank link to start a connection that is due. The link checks only once a
+/// second.
 const UPLINK_WAIT: Duration = Duration::from_millis(1_200);
 /// Time allowed for Wi-Fi peers to connect, equal to the duration of a Bluetooth scan.
 const WIFI_WAIT: Duration = Duration::from_secs(4);
@@ -105,8 +107,9 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
     }
 }
 
-/// Returns whether the bank link has synchronised and is not about to close to save data. The round
-/// waits for that close, because a link left open during sleep would reconnect in the next round.
+/// Returns whether the connection to the bank has synchronised and is not about to close to save
+/// data. A sync round waits for such a close, because a connection left open during sleep would
+/// reconnect in the next round.
 async fn is_done_with_bank(device: &Device) -> bool {
     let now = device.daemon.clock().now_s();
     let demand = device.daemon.ask(move |engine, _| engine.uplink_demand(now)).await;

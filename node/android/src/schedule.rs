@@ -6,25 +6,29 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Initial interval between mesh rounds while payments are pending, in seconds. It doubles after
-/// each round that receives no new payment.
+/// Initial interval between background scans for nearby peers while payments are pending, in
+/// seconds. It doubles after each scan that receives no new payment.
 const PAUSE_MIN_S: u64 = 60;
-/// Maximum interval between mesh rounds, in seconds. Also used when there is nothing to relay.
+/// Maximum interval between background scans for nearby peers, in seconds. Also used when there is
+/// nothing to relay.
 const PAUSE_MAX_S: u64 = 15 * 60;
 /// Interval between bank polls while the bank link stays open, in seconds.
 const POLL_S: u64 = 5 * 60;
-/// Interval between rounds when the phone neither relays nor polls, in seconds. In data-saving
-/// mode, the bank link connects at the same interval.
+/// Interval between background sync rounds when the phone neither relays payments nor polls the
+/// bank, in seconds. In data-saving mode, the bank link connects at the same interval.
 const HEARTBEAT_S: u64 = 30 * 60;
-/// Refill rate of the awake-time budget: one second per this many seconds, or 20 minutes a day.
+/// Refill rate of the budget for keeping the phone awake: one second per this many seconds, or 20
+/// minutes a day.
 const SECONDS_PER_AWAKE_SECOND: u64 = 72;
 /// Capacity of the awake-time token bucket, in milliseconds.
 const CREDIT_MS_MAX: i64 = 3 * 60_000;
-/// Maximum overdraft of the awake-time budget, in milliseconds, which bounds how long a round is
-/// delayed. Inbound connections also use the budget, and must not starve the phone's own rounds.
+/// Maximum overdraft of the budget for keeping the phone awake, in milliseconds, which bounds how
+/// long a sync round is delayed. Inbound connections also use the budget, and must not starve the
+/// phone's own syncs.
 const DEBT_MS_MAX: i64 = 40_000;
 const DELAY_MAX_S: u64 = DEBT_MS_MAX.unsigned_abs() * SECONDS_PER_AWAKE_SECOND / 1_000;
-/// Number of consecutive rounds that fail to reach the bank before frequent polling stops.
+/// Number of consecutive background syncs that fail to reach the bank before frequent polling
+/// stops.
 const FAILED_ROUNDS_MAX: u32 = 2;
 
 /// User setting for when the phone relays other people's payments while the wallet is closed.
@@ -78,13 +82,13 @@ pub(crate) struct Schedule {
     credit_ms: i64,
     situation: Situation,
     pause_s: u64,
-    /// End time of the last round of any kind. `mesh_round_s` counts only rounds that scanned for
-    /// peers.
+    /// End time of the last background sync round of any kind, in seconds since boot.
+    /// `mesh_round_s` counts only rounds that scanned for peers.
     round_s: u64,
     mesh_round_s: u64,
-    /// Whether a round is due immediately.
+    /// Whether a background sync round is due immediately.
     is_urgent: bool,
-    /// Whether the round that just ended scanned for peers. Set by `end_round`, cleared by
+    /// Whether the sync round that just ended scanned for peers. Set by `end_round`, cleared by
     /// `observe`.
     ended: Option<bool>,
     failed_rounds: u32,
@@ -123,8 +127,8 @@ impl Schedule {
         self.credit_ms = credit_ms.saturating_sub_unsigned(spent_ms).max(-DEBT_MS_MAX);
         (self.now_s, self.awake_ms) = (now_s, awake_ms);
 
-        // Start the interval at the round's end, rounded up. Otherwise the next round could begin
-        // just before an idle bank link is due to reconnect.
+        // Start the interval when the sync round ends, rounded up to a second. Otherwise the next
+        // sync could begin just before an idle bank link is due to reconnect.
         if let Some(was_mesh_round) = self.ended.take() {
             self.round_s = now_s + 1;
             self.mesh_round_s = if was_mesh_round { self.round_s } else { self.mesh_round_s };
@@ -133,7 +137,8 @@ impl Schedule {
             (self.round_s, self.mesh_round_s) = (now_s, now_s);
             (self.pause_s, self.is_urgent) = (PAUSE_MIN_S, false);
         } else if situation.work.entries > before.work.entries {
-            // A new payment resets the backoff, but does not postpone a round that is due sooner.
+            // A new payment resets the backoff, but does not postpone a sync round that is due
+            // sooner.
             self.mesh_round_s = now_s.min(self.mesh_round_s + self.pause_s - PAUSE_MIN_S);
             self.pause_s = PAUSE_MIN_S;
         }
@@ -142,7 +147,8 @@ impl Schedule {
         }
     }
 
-    /// Returns the seconds from the last `observe` call to the next round, at least one.
+    /// Returns the seconds from the last `observe` call to the next background sync round, at least
+    /// one.
     pub(crate) fn wake_in_s(&self) -> u64 {
         if self.situation.is_wallet_open {
             return PAUSE_MAX_S;
@@ -152,8 +158,8 @@ impl Schedule {
         self.due_s().max(affordable_s).saturating_sub(self.now_s).max(1)
     }
 
-    /// Starts a round, and returns whether it should scan for peers. Otherwise it only contacts the
-    /// bank.
+    /// Starts a background sync round, and returns whether it should scan for peers. Otherwise it
+    /// only contacts the bank.
     pub(crate) fn begin_round(&mut self) -> bool {
         let is_unplanned = self.now_s < self.due_s();
         let is_due = is_unplanned || self.mesh_due_s().is_some_and(|due_s| self.now_s >= due_s);
@@ -202,7 +208,7 @@ mod tests {
         saves_data: false,
     };
 
-    /// Returns a schedule whose wallet has just been closed.
+    /// Returns a schedule for which the user has just closed the wallet UI.
     fn schedule_after_close(situation: Situation) -> Schedule {
         let mut schedule = Schedule::default();
         schedule.observe(0, 0, Situation { is_wallet_open: true, ..situation });
@@ -210,7 +216,8 @@ mod tests {
         schedule
     }
 
-    /// Simulates `N` rounds, and returns the minutes before each, negated for a bank-only round.
+    /// Simulates `N` background sync rounds, and returns the minutes before each. The value is
+    /// negative for a round that only contacts the bank.
     fn round_intervals<const N: usize>(schedule: &mut Schedule) -> [i64; N] {
         [(); N].map(|()| {
             let pause_s = schedule.wake_in_s();
@@ -220,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn rounds_back_off_and_reset_on_new_payment() {
+    fn sync_interval_backs_off_and_resets_on_new_payment() {
         let mut schedule = schedule_after_close(CARRYING);
         assert_eq!(round_intervals(&mut schedule), [1, 2, 4, 8, 15, 15]);
         let more = Situation { work: Work { has_own: false, entries: 2 }, ..CARRYING };
@@ -257,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn reconnect_triggers_round_only_with_pending_payments() {
+    fn regaining_internet_triggers_sync_only_with_pending_payments() {
         for (work, wake_in_s) in [(CARRYING.work, 1), (Work::default(), 290)] {
             let mut schedule = schedule_after_close(Situation { work, ..CARRYING });
             schedule.observe(10, 0, Situation { work, has_internet: true, ..CARRYING });
@@ -266,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn busy_peers_cannot_starve_sync_rounds() {
+    fn busy_peers_cannot_starve_background_sync() {
         for (awake_ms, step_s, round_at_s) in [(0, 20, 60), (200_000, 40, DELAY_MAX_S)] {
             let mut schedule = schedule_after_close(CARRYING);
             for step in 1..round_at_s / step_s {
@@ -282,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn heartbeat_interval_starts_after_round_ends() {
+    fn heartbeat_interval_starts_when_background_sync_ends() {
         let mut schedule = schedule_after_close(Situation { carry: Carry::Never, ..CARRYING });
         assert_eq!(round_intervals(&mut schedule), [-30]);
         schedule.end_round(false, true);
@@ -291,7 +298,8 @@ mod tests {
     }
 
     proptest! {
-        /// The awake-time budget holds for any sequence of states and round durations.
+        /// The budget for keeping the phone awake holds for any sequence of states and sync
+        /// durations.
         #[test]
         fn daily_awake_time_is_at_most_24_minutes(
             steps in prop::collection::vec((any::<[bool; 4]>(), 0..4_usize, 1..=ROUND_MAX.as_secs()), 1..9),

@@ -41,7 +41,8 @@ pub struct ScanProgress {
 pub struct ReceiptCode {
     /// Text to show to the payee as a QR code.
     pub code: String,
-    /// Amount credited to the payee, in minor units. For a share, this is the whole bill.
+    /// Amount credited to the payee, in minor units. For a share of a split bill, this is the whole
+    /// bill.
     pub amount_minor: u64,
     /// ISO 4217 currency code.
     pub currency: String,
@@ -59,13 +60,13 @@ pub struct VerifiedReceipt {
     pub currency: String,
     /// Posting time by the bank's clock, in Unix seconds.
     pub time: u64,
-    /// Seconds since then.
+    /// Seconds since the payment was posted.
     pub age_s: u64,
     /// The payer's name.
     pub name: Option<String>,
     /// ID of the single-use request that was paid, if any.
     pub request: Option<String>,
-    /// Whether that request is still open on this device, and the amount covers it.
+    /// Whether the paid request is still open on this device, and the amount covers it.
     pub pays_request: bool,
 }
 

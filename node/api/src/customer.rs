@@ -154,9 +154,9 @@ pub struct Pay {
     /// Note visible to both parties.
     #[serde(default)]
     pub memo: Option<String>,
-    /// Recall entries that fund this payment, from `POST /v1/recall` on the payer's device. The
-    /// bank applies them first, and pays before a new offline limit can reserve the funds. The
-    /// idempotency check ignores this field.
+    /// Signed entries that return offline funds to the account to fund this payment, from
+    /// `POST /v1/recall` on the payer's device. The bank applies them first, and pays before a new
+    /// offline limit can reserve the funds. The idempotency check ignores this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<String>,
     /// The payer's location, for banks that compare it with the shop's. It is not stored.
@@ -186,7 +186,8 @@ pub struct Place {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Accept {
-    /// Recall entries that fund this payment, from `POST /v1/recall` on the payer's device.
+    /// Signed entries that return offline funds to the account to fund this payment, from
+    /// `POST /v1/recall` on the payer's device.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<String>,
     /// The payer's location, for banks that compare it with the shop's. It is not stored.

@@ -25,7 +25,7 @@ pub struct Status {
     pub authors: u64,
     /// Number of stored entries.
     pub entries: u64,
-    /// Number of further items cached on a best-effort basis.
+    /// Number of records cached on a best-effort basis, in addition to the replicated ones.
     pub cached: u64,
     /// Authors against which the node holds a double-spend proof.
     pub proofs: Vec<String>,
@@ -45,25 +45,25 @@ pub struct Status {
     pub near: Option<BoxStatus>,
 }
 
-/// How current a device's list of stopped phones is (`GET /v1/alerts`).
+/// How up to date a device's list of frozen and double-spending devices is (`GET /v1/alerts`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct Alerts {
-    /// Number of frozen or double-spending devices whose limits have not lapsed.
+    /// Number of frozen or double-spending devices whose spending grants have not expired.
     pub live: u64,
     /// The bank's time when the list was last complete, in Unix seconds; null if it never was.
     pub as_of: Option<u64>,
 }
 
-/// [`Status`], with the state of the alerts and the mesh's limits.
+/// [`Status`], plus the state of the freeze list and the resource limits that the node has reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NodeStatus {
     /// The status fields that all releases provide.
     #[serde(flatten)]
     pub base: Status,
-    /// Alert and limit status; empty if the daemon is an older release.
+    /// State of the freeze list and resource limits; empty if the daemon is an older release.
     #[serde(default)]
     pub mesh: MeshHealth,
 }
@@ -106,16 +106,17 @@ const _: () = {
     }
 };
 
-/// A node's alerts, and the limits that it has reached.
+/// A node's freezes and double-spend proofs, and the resource limits that it has reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[non_exhaustive]
 pub struct MeshHealth {
-    /// The live freezes and double-spend proofs.
+    /// The unexpired freezes and double-spend proofs.
     pub alerts: Alerts,
     /// How often each limit was reached since the start, by name. Zero counts are omitted.
     pub limits_reached: BTreeMap<String, u64>,
-    /// The village whose records the node exchanges by radio. Absent if it has none.
+    /// The village (a named group of nearby nodes) whose records the node exchanges by radio.
+    /// Absent if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub village: Option<String>,
 }
@@ -126,12 +127,12 @@ pub struct MeshHealth {
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Metered {
-    /// As the operating system says.
+    /// Use the operating system's setting.
     #[default]
     Auto,
-    /// Always.
+    /// Treat every network as metered.
     Yes,
-    /// Never.
+    /// Treat no network as metered.
     No,
 }
 
@@ -142,7 +143,7 @@ pub enum Metered {
 pub struct DataUse {
     /// Bytes a day for other people's payments on a metered network; 0 carries them on Wi-Fi only.
     pub budget_bytes_per_day: u32,
-    /// How much of that was used since midnight UTC.
+    /// Bytes of the daily budget used since midnight UTC.
     pub used_today_bytes: u32,
     /// Number of other payers whose payments wait for lack of budget.
     pub payers_waiting: u64,
@@ -152,7 +153,7 @@ pub struct DataUse {
     pub is_metered: bool,
     /// Whether the link to the bank stays open on a metered network.
     pub stay_connected: bool,
-    /// Whether that link is closed now to save data, and not because of a failure.
+    /// Whether the link to the bank is closed to save data, and not because of a failure.
     pub is_resting: bool,
 }
 

@@ -36,8 +36,8 @@ pub struct Join {
 /// Response to a successful enrolment request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Joined {
-    /// Whether bank staff have checked the verification digits. Until then, the device has no name,
-    /// funds or offline limit.
+    /// Whether bank staff have checked the enrolment verification digits. Until then, the device
+    /// has no name, funds or offline limit.
     pub confirmed: bool,
 }
 
@@ -163,7 +163,7 @@ pub struct Device {
 pub struct Line {
     /// Transaction time, in Unix seconds.
     pub at: u64,
-    /// `payment`, `refund` or `counter` (an online payment or cash).
+    /// Transaction kind: `payment`, `refund` or `counter` (an online payment or cash).
     pub what: String,
     /// Change in balance, in minor units; negative for a debit.
     pub change_minor: i64,

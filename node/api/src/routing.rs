@@ -33,7 +33,7 @@ pub struct RouteQuery {
 pub struct AccountFunds {
     /// The online balance.
     pub balance_minor: u64,
-    /// The online balance, and whatever this device can recall from its offline limit.
+    /// The online balance, plus the offline funds that this device can return to the account.
     pub spendable_minor: u64,
 }
 
@@ -61,7 +61,8 @@ pub enum PaymentRoute {
     Offline,
     /// The bank pays from the account.
     Online,
-    /// The bank pays from the account, after the device has recalled the rest from its limit.
+    /// The bank pays from the account, after the device has returned enough offline funds to cover
+    /// the shortfall.
     Both,
     /// The payment cannot be made now.
     #[default]

@@ -54,7 +54,7 @@ pub enum CallKind {
     },
     /// Reports that the bank has accepted the `/v1/join` request.
     Joined {
-        /// Whether bank staff have checked the verification digits.
+        /// Whether bank staff have checked the enrolment verification digits.
         confirmed: bool,
     },
     /// Signs a query to the bank. The reply is the body to post.
@@ -67,14 +67,16 @@ pub enum CallKind {
         /// The bank's time, in Unix milliseconds.
         bank_ms: u64,
     },
-    /// A WebSocket has opened. It is named [`BANK`], or after a village hub (box).
+    /// A WebSocket connection has opened. Its name is [`BANK`], or that of a village hub (a local
+    /// relay).
     Connected(String),
     /// A frame has arrived on the named connection. It is the call's binary data.
     Frame(String),
     /// The named connection has closed.
     Disconnected(String),
-    /// Acts as a courier for the village hub on the named connection. The binary data holds any
-    /// bank responses to deliver; the hub's payments follow in a later [`Reply::parcel`].
+    /// Carries data between the bank and the offline village hub on the named connection. The
+    /// binary data holds any bank responses to deliver; the hub's payments follow in a later
+    /// [`Reply::parcel`].
     Carry(String),
     /// The timer set by the last [`Reply::wake_ms`] has fired.
     Tick,
@@ -90,8 +92,8 @@ pub struct Reply {
     pub frames: Vec<(String, usize)>,
     /// Names of the connections to close afterwards.
     pub close: Vec<String>,
-    /// Number of payments in a courier parcel that this call finished receiving. The parcel is the
-    /// rest of the binary data.
+    /// Number of payments in a bundle (parcel) that this call finished receiving from a village
+    /// hub, for delivery to the bank. The bundle is the rest of the binary data.
     pub parcel: Option<u32>,
     /// The response for the page, on success.
     pub answer: Option<Value>,
@@ -147,7 +149,8 @@ impl Reply {
         self.bytes.extend(frame);
     }
 
-    /// Attaches a complete courier parcel. No frames are sent in the same call.
+    /// Attaches a complete bundle (parcel) of a village hub's payments, for delivery to the bank.
+    /// No frames are sent in the same call.
     pub(crate) fn set_parcel(&mut self, payments: u32, parcel: &[u8]) {
         self.parcel = Some(payments);
         self.bytes.extend(parcel);

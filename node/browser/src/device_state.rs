@@ -1,4 +1,5 @@
-//! Device state after key generation: the engine and its links to the bank and to village boxes.
+//! Device state after key generation: the engine and its links to the bank and to village hubs
+//! (local relays).
 
 use crate::call::{BANK, Reply};
 use crate::memory_store::Store;
@@ -27,7 +28,8 @@ use hundi_transports::socket::{End, Event};
 use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
-/// Narrows the replication scope to a single author, so a phone stores only its own records.
+/// Prefix length of the range of authors to replicate, in bits. 64 selects a single author, so a
+/// phone stores only its own records.
 const SCOPE_BITS: u8 = 64;
 /// Maximum simultaneous links: the bank, a few village hubs, and one for scanned QR codes.
 const LINKS_MAX: usize = 8;
@@ -261,8 +263,8 @@ impl DeviceState {
         }
     }
 
-    /// As a courier, delivers the bank's responses to a village hub and requests its parcel of
-    /// pending payments.
+    /// Delivers the bank's responses to an offline village hub, and requests the hub's pending
+    /// payments to carry to the bank.
     pub(crate) fn carry(
         &mut self,
         at: &CallContext,
@@ -332,7 +334,7 @@ impl DeviceState {
         self.handle(at, Input::Tick, store, reply);
     }
 
-    /// Executes an order's engine commands and returns its result.
+    /// Executes the engine commands of one wallet API request (an `Order`), and returns its result.
     pub(crate) fn execute_order<T>(
         &mut self,
         at: &mut CallContext,

@@ -18,8 +18,8 @@ use serde_json::Value;
 /// The log is compacted once it reaches this size, in bytes, and is three times the size of its
 /// initial snapshot.
 const LOG_BYTES_MIN: usize = 256 * 1024;
-/// Upper bound on the first file's first record, in bytes. A longer file with no readable record is
-/// damaged, not merely unfinished.
+/// Maximum size of the initial record in log file 0, in bytes. A longer file with no readable
+/// record is corrupt, not merely unfinished.
 const FIRST_RECORD_BYTES_MAX: usize = 64 * 1024;
 
 /// One state change in the log. A record holds a list of these: a full snapshot or new changes.

@@ -106,7 +106,8 @@ pub struct Refund {
     pub memo: Text<MEMO_BYTES_MAX>,
 }
 
-/// Closes the newest spending grant, so that the bank releases its unspent reserve.
+/// Ends the newest spending grant early, so that the bank releases the unspent money reserved for
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Close;
 
@@ -125,8 +126,8 @@ pub struct Publish {
     pub items: Vec<Vec<u8>>,
 }
 
-/// Sends a batch of items, in order, to one peer. A gateway uses it to notify a payee of decided
-/// payments.
+/// Sends a batch of items, in order, to one peer. A gateway uses it to notify a payee of the bank's
+/// decisions on payments.
 ///
 /// It works only between sync sessions, after the link's first one has ended. The response is the
 /// batch's number on that link, or `None` if nothing was sent. Delivery is confirmed once
@@ -153,7 +154,7 @@ pub struct Withdraw {
 /// to itself.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Recall {
-    /// The total to recall. Earlier recalls that the bank has not decided yet count towards it, so
-    /// a retry does not recall twice.
+    /// The total to return to the account. Earlier returns that the bank has not processed yet
+    /// count towards it, so a retry does not move the money twice.
     pub amount: Amount,
 }

@@ -1,8 +1,8 @@
-//! Store-and-forward message board for groups, hosted by gateways and village hubs.
+//! Store-and-forward message board for expense-sharing groups, hosted by gateways and village hubs.
 //!
-//! Members post encrypted parcels. Each parcel holds its sender's full view of the group, so the
-//! board stores only the latest per member and reads only the [`Label`]. If the board drops data,
-//! the next member to connect posts it again. See docs/guides/groups.md.
+//! Members post encrypted snapshots, called parcels. Each parcel holds its sender's full view of
+//! the group, so the board stores only the latest per member and reads only the [`Label`]. If the
+//! board drops data, the next member to connect posts it again. See docs/guides/groups.md.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -13,16 +13,17 @@ use hundi_ledger::sign::{self, SecretKey};
 use hundi_ledger::sort::OrderBy;
 use thiserror::Error;
 
-/// Maximum size of a parcel's ciphertext, in bytes: twice the size to which one member's edits may
-/// grow a group.
+/// Maximum ciphertext size of a parcel (a member's snapshot of a group), in bytes. It is twice the
+/// size to which one member's edits may grow a group.
 pub const PARCEL_BYTES_MAX: usize = 256 * 1024;
 /// Maximum size of an encoded [`Question`] or [`Answer`], in bytes.
 pub const MESSAGE_BYTES_MAX: usize = PARCEL_BYTES_MAX + 8 * 1024;
-/// Maximum number of parcels stored per group. A new sender's parcel evicts the oldest.
+/// Maximum number of parcels (members' snapshots) stored per group. A new sender's parcel evicts
+/// the oldest.
 pub const PARCELS_MAX: usize = 64;
 /// Maximum number of members of a group, including former ones.
 pub const PEOPLE_MAX: usize = 250;
-/// Retention period of a parcel, in seconds.
+/// Retention period of a parcel (a member's snapshot of a group), in seconds.
 pub const KEPT_SECONDS: u64 = 90 * 86_400;
 
 /// A group's random id, known only to invited members.
@@ -35,9 +36,10 @@ pub type VersionVector = BTreeMap<MemberId, u32>;
 /// A member's public keys, which are specific to one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Sender {
-    /// The key that verifies the member's parcels.
+    /// The key that verifies the member's signatures.
     pub key: PublicKey,
-    /// The member's encryption key, whose secret half decrypts other members' parcels.
+    /// The public key to which other members encrypt their group snapshots (parcels) for this
+    /// member.
     pub sealing: SealingKey,
 }
 
@@ -49,14 +51,14 @@ impl Sender {
     }
 }
 
-/// The unencrypted metadata of a parcel.
+/// The unencrypted metadata of a parcel (a member's snapshot of a group).
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Label {
     /// The group that the parcel belongs to.
     pub group: GroupId,
     /// The member that posted the parcel.
     pub sender: Sender,
-    /// The edits that the parcel contains.
+    /// Version vector of the group edits that the parcel contains.
     pub seen: VersionVector,
     /// The membership version: the number of joins and departures so far.
     pub roster: u16,
@@ -110,30 +112,32 @@ fn signing_hash(label: &Label, sealed: &[u8]) -> Hash {
     Hash(*hasher.update(&codec::encode(label)).update(sealed).finalize().as_bytes())
 }
 
-/// A member's sync request to a board.
+/// A group member's sync request to the message board.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Question {
-    /// The label that the member's parcel would have now.
+    /// Metadata of the member's current group state, as it would appear on the member's next
+    /// upload.
     pub has: Label,
-    /// Senders whose parcels the member cannot use, each with the highest [`Label::number`] to
-    /// skip.
+    /// Senders whose group snapshots (parcels) the member cannot use, each with the highest
+    /// [`Label::number`] to skip.
     pub skips: BTreeMap<MemberId, u64>,
-    /// The member's parcel, included once the board has set [`Answer::wants`].
+    /// The member's snapshot of the group, included once the server has requested it with
+    /// [`Answer::wants`].
     pub parcel: Option<Parcel>,
 }
 
-/// A board's response to a [`Question`].
+/// The message board's response to a group member's sync request ([`Question`]).
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answer {
-    /// A parcel with edits that the member lacks. The member repeats its request until this is
-    /// `None`.
+    /// A group snapshot with edits that the member lacks. The member repeats its request until this
+    /// is `None`.
     pub parcel: Option<Parcel>,
-    /// Whether the member should upload its parcel, because the board lacks some of its edits or
-    /// its membership version.
+    /// Whether the member should upload its snapshot of the group, because the server lacks some of
+    /// its edits or its membership version.
     pub wants: bool,
 }
 
-/// Error for a malformed, oversized or wrongly signed board message.
+/// Error for a malformed, oversized or wrongly signed group sync message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("invalid group message: reload the page")]
 pub struct InvalidBoardMessage;
@@ -155,8 +159,8 @@ impl Question {
         }
     }
 
-    /// Selects the response, given the labels that the board holds for the group. Returns the
-    /// sender of the parcel to send, if any, and the value of [`Answer::wants`].
+    /// Selects the response, given the metadata of the snapshots (parcels) stored for the group.
+    /// Returns the sender of the snapshot to send, if any, and the value of [`Answer::wants`].
     pub fn choose(&self, held: &[Label]) -> (Option<MemberId>, bool) {
         let is_skipped = |it: &Label| self.skips.get(&it.sender.id()) >= Some(&it.number());
         let usable: Vec<&Label> = held.iter().filter(|it| !is_skipped(it)).collect();
@@ -164,15 +168,15 @@ impl Question {
         let given = news.max_by_key(|it| it.number()).map(|it| it.sender.id());
         let is_there =
             |(member, stamp)| usable.iter().any(|it: &&Label| it.seen.get(member) >= Some(stamp));
-        // A returning member trusts only senders that it already knows, so every member must post
-        // the current membership.
+        // A member who has been offline trusts only senders that it already knows, so every member
+        // must upload a snapshot with the current membership.
         let own = held.iter().find(|it| it.sender == self.has.sender);
         let is_told = own.is_some_and(|it| it.roster >= self.has.roster);
         (given, !is_told || !self.has.seen.iter().all(is_there))
     }
 }
 
-/// A stored parcel's label and arrival time.
+/// The metadata and arrival time of a stored group snapshot (parcel).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimestampedLabel {
     /// The parcel's label.
@@ -189,7 +193,8 @@ impl TimestampedLabel {
     }
 }
 
-/// Storage backend for a board. Every method may block.
+/// Storage backend for the message board, which holds each member's latest snapshot (parcel) of a
+/// group. Every method may block.
 pub trait Board {
     /// The backend's error type.
     type Error;

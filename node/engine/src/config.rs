@@ -15,16 +15,16 @@ pub struct Config {
     /// including this device's own. 0 replicates all authors. Freezes and double-spend proofs are
     /// kept for every author regardless.
     pub scope_bits: u8,
-    /// Whether to emit [`crate::Event::Intake`] for valid entries that relays do not carry. A
-    /// gateway sets this so that its bank sees them.
+    /// Whether to emit [`crate::Event::Intake`] for valid log entries that are not replicated
+    /// between peers. A gateway sets this so that its bank still receives them.
     pub intake: bool,
-    /// Whether this node is a village hub (box), which holds payments for absent web wallets and
-    /// packs parcels for couriers to take to the bank.
+    /// Whether this node is a village hub (box): a local relay that holds payments for absent web
+    /// wallets, and bundles payments for phones to carry to the bank.
     pub is_box: bool,
     /// Maximum number of authors cached in memory between calls. Others are read from the store on
     /// demand.
     pub resident_authors: usize,
-    /// Maximum number of fully served links, capped at [`LINKS_MAX`].
+    /// Maximum number of peer links with full synchronisation, capped at [`LINKS_MAX`].
     pub links: usize,
     /// Maximum number of additional phones that a gateway keeps connected, capped at
     /// [`crate::limits::CROWD_MAX`]. They are pushed only the items that concern them.

@@ -64,15 +64,17 @@ pub enum Control {
         at: u32,
     },
     /// Deletes the grants that reveal these authors' names, and rejects such grants from now on. A
-    /// grant that backs a live freeze or proof stays, because peers need it to verify that alert.
+    /// grant stays if peers need it to verify an unexpired freeze or double-spend proof.
     ForgetNames {
         /// The devices of a customer whose personal data was erased.
         authors: Vec<AuthorId>,
     },
-    /// Uses only the protocol of releases without alert sync, for compatibility tests.
+    /// Uses only the protocol of older releases, which have no separate sync of freezes and
+    /// double-spend proofs. For compatibility tests.
     #[doc(hidden)]
     EarlierRelease,
-    /// Joins a village, which limits the records that this node exchanges with nearby peers.
+    /// Joins a village (a named group of nearby nodes), which limits the records that this node
+    /// exchanges with nearby peers.
     Village {
         /// The hash of the village's name. `None` leaves the current village.
         id: Option<[u8; 8]>,
@@ -95,15 +97,15 @@ pub enum Control {
     },
 }
 
-/// The peers to which a gateway sends all records, among those that do not limit their sync to a
-/// range of authors (a scope). Listed peers and other gateways always get all records.
+/// Selects which peers get all of a gateway's records, among those that do not limit their sync to
+/// a range of authors. Configured peers and other gateways always get all records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum FullSync {
-    /// Every peer that announces no scope, even without an account.
+    /// Every peer that does not limit its sync to a range of authors, even one without an account.
     Anybody,
-    /// Enrolled devices and registered village hubs of earlier releases, which cannot scope their
-    /// sessions.
+    /// Enrolled devices and registered village hubs that run earlier releases, which cannot limit
+    /// their sync to a range of authors.
     #[default]
     Customers,
     /// Only peers with [`LinkRole::Listed`], and other gateways.
@@ -114,7 +116,7 @@ pub enum FullSync {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum LinkRole {
-    /// The public listener of this device's bank, which may be reached over mobile data.
+    /// The public endpoint of this device's bank, which may be reached over mobile data.
     Uplink,
     /// A peer in the gateway's `peers` setting, such as an archive node.
     Listed,
@@ -137,14 +139,15 @@ pub enum UplinkDemand {
     Others,
 }
 
-/// Status of alert sync, the data budget and gateway filtering, from
+/// Status of freeze and double-spend proof sync, the mobile data budget and gateway filtering, from
 /// [`crate::Engine::mesh_status`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MeshStatus {
-    /// Number of live alerts (freezes and double-spend proofs) held.
+    /// Number of unexpired freezes and double-spend proofs held.
     pub alerts: usize,
-    /// Bank time at the last sync session that left no alert missing, in Unix seconds.
+    /// The bank's time at the last sync session that left no freeze or double-spend proof missing,
+    /// in Unix seconds.
     pub alerts_as_of: Option<u32>,
     /// Bytes of the data budget used today (UTC).
     pub carried_bytes: u32,
@@ -152,7 +155,8 @@ pub struct MeshStatus {
     pub payers_waiting: usize,
     /// Number of peers that get all records only because of [`FullSync`].
     pub full_sync_peers: usize,
-    /// Number of filtered peers that run an earlier release and expect all records.
+    /// Number of peers that are sent only the records that concern them, but run an earlier release
+    /// and expect all records.
     pub earlier_peers_filtered: usize,
     /// Peers without an account that may be unregistered village hubs, with their authenticated
     /// keys.

@@ -52,7 +52,7 @@ pub struct Engine {
     mailbox: Option<Mailbox>,
     retention: Retention,
     outbox: Outbox,
-    /// A copy of the persisted mesh state.
+    /// A copy of the persisted mesh status, such as mobile data usage.
     mesh_state: MeshState,
     caps: CapCounters,
     stored: StoreOverlay,
@@ -137,8 +137,8 @@ impl Engine {
         }
     }
 
-    /// Extracts the encoded item from a link message, or the entry from a payment offer. Returns
-    /// `None` for other messages.
+    /// Extracts the encoded item from a link message, or the log entry from a payment offer.
+    /// Returns `None` for other messages.
     pub fn item_of(message: &[u8]) -> Option<Cow<'_, [u8]>> {
         match message {
             [TAG_ITEM, item @ ..] => Some(Cow::Borrowed(item)),
@@ -211,7 +211,8 @@ impl Engine {
         let (outputs, last, stored) = step.finish();
         self.last = last;
         self.stored = stored;
-        // Eviction is safe here, because all changes are already in the `stored` overlay.
+        // Evicting authors from the memory cache is safe here, because all changes are already in
+        // the `stored` overlay.
         self.relay.evict(self.config.resident_authors);
         Outputs(outputs)
     }

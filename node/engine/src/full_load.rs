@@ -52,8 +52,8 @@ impl Engine {
         let author = wallet.as_ref().map(Wallet::author);
         let mut replica = new_replica(&config, network, author);
         replica.begin_load();
-        // Bulletins are applied last, so that expiry by bank time does not depend on the load
-        // order.
+        // Apply bulletins (the banks' signed time) last, so that which records expire does not
+        // depend on the load order.
         decoded.order_by(rank);
         let mut held = BTreeSet::new();
         for item in decoded {
@@ -84,8 +84,9 @@ impl Engine {
             held.contains(key) || wallet.as_ref().is_some_and(|wallet| wallet.keeps(key))
         };
         let superfluous = shelf.keys().filter(|key| !kept(key)).copied().collect();
-        // The first call deletes the completion marker, which is written again with the last
-        // summary. Summaries of known authors are overwritten instead of deleted.
+        // The first engine call deletes the marker that says all author summaries are stored; it is
+        // written again with the last summary. Summaries of known authors are overwritten instead
+        // of deleted.
         let holds = |key: &Vec<u8>| author_of(key).is_some_and(|author| replica.knows(&author));
         let stale = summaries.into_iter().map(|(key, _)| key).filter(|key| !holds(key)).collect();
         let mut relay = Relay::new(replica, faults, false, config.intake);
@@ -95,7 +96,8 @@ impl Engine {
 }
 
 /// Returns the sort key for applying stored items. Entries go in log order, because a wallet
-/// retains some decided entries that later ones were never checked against.
+/// retains some entries that the bank has already processed, and later ones were never checked
+/// against those.
 fn rank(item: &Item) -> (u8, u32) {
     match item {
         Item::Certificate(_) => (0, 0),

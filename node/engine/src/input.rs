@@ -23,12 +23,12 @@ pub enum LinkKind {
     /// A direct link from a payer to the payee whose request it scanned. It carries only payment
     /// offers and their replies, and neither end authenticates.
     Payment,
-    /// A link that a web wallet opens to its village hub (box). Like [`LinkKind::Mesh`], but the
-    /// wallet names its payees, receives only the items that concern it, and may carry courier
-    /// parcels.
+    /// A link that a web wallet opens to its village hub (a local relay). Like [`LinkKind::Mesh`],
+    /// but the wallet names its payees, receives only the items that concern it, and may carry the
+    /// hub's payments to the bank.
     Post,
-    /// The gateway's end of a link from a customer's phone. Like [`LinkKind::Mesh`], but the phone
-    /// may be demoted to receiving only the items that concern it ([`crate::Config::crowd`]).
+    /// The gateway's end of a link from a customer's phone. Like [`LinkKind::Mesh`], but the
+    /// gateway may restrict the phone to the items that concern it ([`crate::Config::crowd`]).
     Bank,
 }
 
@@ -39,7 +39,8 @@ pub(crate) enum Source {
     /// Gossip, which the transport forwards by itself once the item is accepted.
     Gossip,
     Local,
-    /// An outgoing payment, which is sent on links as an offer instead of being pushed.
+    /// An outgoing payment, which is sent on links as a payment offer with its supporting records,
+    /// instead of as a bare item.
     Offered,
 }
 

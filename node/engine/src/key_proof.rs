@@ -29,7 +29,7 @@ pub(crate) fn gateway_challenge(
     Hash(*hasher.finalize().as_bytes())
 }
 
-/// Signs the key proof for one end of a link, identified by `initiator`.
+/// Signs a proof of key possession for one end of a link, identified by `initiator`.
 pub(crate) fn sign(
     network: &NetworkId,
     handshake_hash: &[u8; 32],
@@ -40,7 +40,7 @@ pub(crate) fn sign(
     key.sign(&challenge(network, handshake_hash, initiator, author))
 }
 
-/// Verifies a key proof from one end of a link, identified by `initiator`.
+/// Verifies a proof of key possession from one end of a link, identified by `initiator`.
 pub(crate) fn is_valid(
     network: &NetworkId,
     handshake_hash: &[u8; 32],
@@ -58,7 +58,7 @@ mod tests {
     use hundi_ledger::id::BankNumber;
 
     #[test]
-    fn proof_is_bound_to_link_end_and_author() {
+    fn key_proof_is_invalid_for_other_link_end_or_author() {
         let key = SecretKey::from_seed(&[1; 32]);
         let author = AuthorId { bank: BankNumber(1), key: key.public() };
         let elsewhere = AuthorId { bank: BankNumber(2), ..author };

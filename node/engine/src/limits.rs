@@ -7,26 +7,26 @@
 use hundi_ledger::limits::CARRY_WINDOW;
 use hundi_ledger::sync::{CACHE_OFFERS_MAX, ITEMS_PER_TURN_MAX};
 
-/// Maximum number of fully served links, each of which needs a sync session. A phone has a handful,
-/// and a gateway some dozens.
+/// Maximum number of peer links with full synchronisation, each of which needs a sync session. A
+/// phone has a handful, and a gateway some dozens.
 pub const LINKS_MAX: usize = 256;
 
 /// Maximum number of additional phones connected to a gateway (its *crowd*), which are pushed only
 /// the items that concern them.
 pub const CROWD_MAX: usize = 16_000;
 
-/// Maximum number of links in a gateway's crowd without a certified key of their own: phones that
-/// have just joined, and attackers who only occupy slots.
+/// Maximum number of a gateway's additional phone links ([`CROWD_MAX`]) without a bank-certified
+/// key of their own: phones that have just joined, and attackers who only occupy slots.
 #[doc(hidden)]
 pub const CROWD_STRANGERS_MAX: usize = 1024;
 
-/// Eighths of the link slots that are protected from eviction for peers with a certified key. Each
-/// key gets one slot, and the most recently useful links have priority.
+/// Share of the link slots that is protected from eviction for peers with a bank-certified key, in
+/// eighths. Each key gets one slot, and the most recently useful links have priority.
 #[doc(hidden)]
 pub const CERTIFIED_OF_EIGHT: usize = 6;
 
-/// Eighths of the link slots that are protected from eviction for other links that this node
-/// opened, such as to a gateway, or that serve one payment.
+/// Share of the link slots that is protected from eviction for links that this node opened (such as
+/// to a gateway) or that serve one payment, in eighths.
 ///
 /// To evict a new peer before it authenticates, an attacker must fill all unprotected slots within
 /// one round trip.
@@ -54,28 +54,29 @@ pub const STRANGER_ITEMS_MAX: u32 = 1024;
 #[doc(hidden)]
 pub const STRANGER_ITEM_MS: u64 = 100;
 
-/// Full scans of the replicated core that a peer without a certified key may trigger per minute. A
-/// sync session costs two scans if little differs and six if much does, and sessions are 15 seconds
-/// apart.
+/// Full scans of the replicated records that a peer without a bank-certified key may trigger per
+/// minute. A sync session costs two scans if little differs and six if much does, and sessions are
+/// 15 seconds apart.
 #[doc(hidden)]
 pub const STRANGER_SCANS_PER_MINUTE: u64 = 16;
 
-/// Full scans of the replicated core that a peer with a certified key may trigger per minute. Such
-/// a peer has more to exchange and is known to a bank, but may still be hostile.
+/// Full scans of the replicated records that a peer with a bank-certified key may trigger per
+/// minute. Such a peer has more to exchange and is known to a bank, but may still be hostile.
 #[doc(hidden)]
 pub const CERTIFIED_SCANS_PER_MINUTE: u64 = 16 * STRANGER_SCANS_PER_MINUTE;
 
-/// Minimum number of authors that one full scan is budgeted at, even if the core is smaller.
+/// Minimum cost of one full scan in a peer's rate limit, in authors, even if the node holds fewer.
 #[doc(hidden)]
 pub const SCAN_AUTHORS_MIN: u64 = 4096;
 
-/// Maximum number of incoming payments that await this device's verdict, because records are
-/// missing or not valid yet. Each takes at most 5 KB in memory and in the store.
+/// Maximum number of incoming payments that this device cannot yet accept or refuse, because
+/// records are missing or not valid yet. Each takes at most 5 KB in memory and in the store.
 #[doc(hidden)]
 pub const WAITING_MAX: usize = 256;
 
-/// Maximum number of undecided payments that a payee records per payer. It equals the number of
-/// entries that relays carry per author, which an honest payer never exceeds.
+/// Maximum number of payments awaiting the bank's decision that a payee records per payer. It
+/// equals the number of log entries that relays store per author, which an honest payer never
+/// exceeds.
 #[doc(hidden)]
 pub const UNDECIDED_PER_PAYER_MAX: usize = CARRY_WINDOW as usize;
 
@@ -97,14 +98,15 @@ pub const REQUEST_KEPT_S: u32 = 7 * 24 * 3600;
 #[doc(hidden)]
 pub const SHARED_SECRETS_MAX: usize = 2048;
 
-/// Maximum number of bank faults stored as evidence. Even one needs human investigation.
+/// Maximum number of conflicts between a bank's own signed records that are stored as evidence.
+/// Even one needs human investigation.
 #[doc(hidden)]
 pub const FAULTS_MAX: usize = 64;
 
 /// Maximum number of items in one publish command. Split larger imports into several commands.
 pub const PUBLISH_ITEMS_MAX: usize = 1024;
 
-/// Maximum number of unanswered payments that are offered again on a new link. An honest payer has
+/// Maximum number of payments without a receipt that are resent on a new link. An honest payer has
 /// fewer.
 #[doc(hidden)]
 pub const OFFERS_PER_LINK_MAX: usize = 16;
@@ -114,8 +116,8 @@ pub const OFFERS_PER_LINK_MAX: usize = 16;
 #[doc(hidden)]
 pub const OWN_PUSHES_MAX: usize = 128;
 
-/// Maximum number of certified peers recorded as carrying one payment. Users see only the count,
-/// and a higher one adds no assurance.
+/// Maximum number of bank-certified peers recorded as holding a copy of one payment. Users see only
+/// the count, and a higher one adds no assurance.
 #[doc(hidden)]
 pub const CARRIERS_MAX: usize = 16;
 
@@ -127,8 +129,9 @@ pub const SYNC_INTERVAL_MS: u64 = 15_000;
 #[doc(hidden)]
 pub const ANSWER_SOON_MS: u64 = 1_000;
 
-/// Number of recently received checkpoints that a payee caches, at up to 11 KB each. A bank sends
-/// notified payments directly after the checkpoint that decides them.
+/// Number of recently received checkpoints (signed payment outcomes) that a payee caches, at up to
+/// 11 KB each. A bank notifies a payee by sending a checkpoint, directly followed by the payments
+/// that it covers.
 #[doc(hidden)]
 pub const TOLD_CHECKPOINTS_MAX: usize = 16;
 
@@ -159,26 +162,28 @@ pub const SUMMARIES_PER_CALL_MAX: usize = 8192;
 #[doc(hidden)]
 pub const LETTERS_MAX: usize = 16_384;
 
-/// Maximum number of one payer's payments that wait in the mailbox: twice the entries that relays
-/// carry per author.
+/// Maximum number of one payer's payments that wait in a village hub's mailbox: twice the log
+/// entries that relays store per author.
 #[doc(hidden)]
 pub const LETTERS_PER_PAYER_MAX: usize = 2 * CARRY_WINDOW as usize;
 
-/// Maximum number of one payee's acknowledgements in the mailbox: a busy shop's week.
+/// Maximum number of one payee's acknowledgements in a village hub's mailbox: enough for a busy
+/// shop's week.
 #[doc(hidden)]
 pub const LETTERS_PER_PAYEE_MAX: usize = 2048;
 
-/// Maximum number of payments with an unknown payee in the mailbox. Every web wallet that connects
-/// is offered all of them.
+/// Maximum number of payments with an unknown payee in a village hub's mailbox. Every web wallet
+/// that connects is offered all of them.
 #[doc(hidden)]
 pub const LETTERS_TO_WHOMEVER_MAX: usize = 64;
 
-/// Time for which the mailbox keeps a decided payment for an absent payee, in seconds. The bank
-/// keeps notifying the payee for longer.
+/// Time for which a village hub keeps a payment for an absent payee once the bank has processed it,
+/// in seconds. The bank keeps notifying the payee for longer.
 #[doc(hidden)]
 pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
 
-/// Time for which the mailbox keeps a decided payment whose payee is unknown, in seconds.
+/// Time for which a village hub keeps a payment with an unknown payee once the bank has processed
+/// it, in seconds.
 #[doc(hidden)]
 pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 
@@ -187,17 +192,17 @@ pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 #[doc(hidden)]
 pub const VILLAGERS_MAX: usize = 4096;
 
-/// Maximum total size of the items in a courier parcel, in bytes: about 2,000 payments. The next
-/// courier takes the rest.
+/// Maximum total size of the items that a village hub hands to one courier (a phone that carries
+/// them to the bank), in bytes: about 2,000 payments. The next courier takes the rest.
 pub const PARCEL_BYTES_MAX: usize = 1 << 20;
 
-/// Maximum bytes of a courier parcel used for payers from outside the village. They may be a whole
-/// bank's customers, and a courier's network is slow.
+/// Maximum bytes for payers from outside the village in a bundle that a phone carries from a hub to
+/// the bank. Such payers may be a whole bank's customers, and the phone's network is slow.
 #[doc(hidden)]
 pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 
-/// Minimum interval between courier parcels on one link, in milliseconds. Building a parcel scans
-/// every author.
+/// Minimum interval between bundles of payments (parcels) that a hub builds for one link to carry
+/// to the bank, in milliseconds. Building one scans every author.
 #[doc(hidden)]
 pub const PARCEL_EVERY_MS: u64 = 2_000;
 
@@ -222,13 +227,13 @@ pub(crate) const WATCHED_PER_MESSAGE_MAX: usize = 512;
 /// are renewed at most twice a day.
 pub(crate) const WATCH_AGAIN_S: u32 = 3 * 3600;
 
-/// Maximum number of payers that one sync session offers to a gateway. Each takes a message, and a
-/// peer aborts a session at 512 messages per turn. A sharded replica may add 256 for authors
-/// outside its range.
+/// Maximum number of payers whose pending entries one sync session offers to a gateway. Each takes
+/// a message, and a peer aborts a session at 512 messages per turn. A sharded replica may add 256
+/// for authors outside its range.
 pub(crate) const OFFERED_PAYERS_MAX: usize = 200;
 
-/// Time after which a payer's undecided entries are offered again on the same link, in seconds. The
-/// gateway may have had no room for the subscription.
+/// Time after which a payer's pending log entries are offered again on the same link, in seconds.
+/// The gateway may have had no room to subscribe the link to that payer.
 pub(crate) const OFFER_AGAIN_S: u32 = 3_600;
 
 /// Maximum total size of the interbank payments that a gateway queues for absent payees, in bytes:
@@ -241,46 +246,52 @@ pub(crate) const UNDELIVERED_KEPT_S: u32 = 3 * 24 * 3600;
 /// Maximum number of recent neighbours for which a device requests grants.
 pub(crate) const NEIGHBOURS_MAX: usize = VILLAGERS_MAX + 256;
 
-/// Maximum age, in seconds, at which submitting a decided entry under an enrolment grant entitles a
-/// peer to the outcome. It matches the lifetime of a spending grant plus its claim period.
+/// Maximum age, in seconds, of an already processed entry for which a peer that submits it is sent
+/// the outcome. Applies to entries under an enrolment grant, which never expires. It matches the
+/// lifetime of a spending grant plus its claim period.
 pub(crate) const ENROLMENT_ENTRY_AGE_S: u32 = 10 * 24 * 3600;
 
 /// Daily bytes of one author's entries that a device uploads on mobile data, so that no payer can
 /// exhaust its budget. About fifty ordinary payments fit.
 pub(crate) const CARRIED_PER_AUTHOR_BYTES_MAX: u32 = 16 * 1024;
 
-/// Estimated data cost of carrying one author's payments, in bytes: two entries, a checkpoint and a
-/// grant.
+/// Estimated mobile data cost of relaying one author's payments to the bank, in bytes: two entries,
+/// a checkpoint and a grant.
 pub(crate) const CARRY_ESTIMATE_BYTES: u32 = 2048;
 
-/// Estimated data cost of carrying one receipt, in bytes, including its tag in both directions.
+/// Estimated mobile data cost of relaying one receipt to the bank, in bytes, including its tag in
+/// both directions.
 pub(crate) const RECEIPT_ESTIMATE_BYTES: u32 = 256;
 
 /// Minimum and maximum backoff before unchanged entries are offered to the bank again, in seconds.
 pub(crate) const CARRY_RETRY_S: (u32, u32) = (60, 6 * 3600);
 
-/// Sync backoff for a filtered peer of an earlier release, in milliseconds: per item that it sent
-/// in its last session, and the maximum. Its core never matches a filtered one, so it resends
-/// everything each time.
+/// A gateway's sync backoff for a peer that runs an earlier release and is sent only its own
+/// records, in milliseconds: per item that the peer sent in its last session, and the maximum. The
+/// two record sets never match, so the peer resends everything each time.
 pub(crate) const BACKLOG_PAUSE_MS: (u64, u64) = (2_000, 600_000);
 
-/// Maximum number of name cards that a wallet caches before their owners' payments arrive: one per
-/// link.
+/// Maximum number of bank-signed names (name cards) that a wallet caches before their owners'
+/// payments arrive: one per link.
 pub(crate) const HEARD_CARDS_MAX: usize = 64;
 
-/// Maximum number of authors that a village node holds, excluding those with a live alert.
+/// Maximum number of authors that a node in a village (a local replication group) holds, excluding
+/// those with an unexpired freeze or double-spend proof.
 pub(crate) const VILLAGE_AUTHORS_MAX: usize = VILLAGERS_MAX;
-/// Maximum number of payers that one sync session offers to a node of another village.
+/// Maximum number of payers whose entries one sync session offers to a node of another village
+/// (local replication group).
 pub(crate) const FOREIGN_PAYERS_MAX: usize = 128;
-/// Retention period of receipts and guest authors on a village node, in seconds of bank time.
+/// Retention period of receipts, and of authors with no spending grant or pending entry, on a node
+/// in a village (a local replication group). In seconds, by the bank's clock.
 pub(crate) const VILLAGE_KEPT_S: u32 = 3 * 24 * 3600;
-/// Time for which a village node rejects a deleted receipt, in seconds, so that neighbours cannot
-/// send it back.
+/// Time for which a node rejects a receipt that it has deleted, in seconds, so that neighbours
+/// cannot send it back.
 pub(crate) const TOMBSTONE_KEPT_S: u32 = 11 * 24 * 3600;
-/// Maximum number of receipt tombstones, at 36 bytes each: one and a half times a full village's.
+/// Maximum number of tombstones for deleted receipts, at 36 bytes each: one and a half times what a
+/// full village needs.
 pub(crate) const TOMBSTONES_MAX: usize = 1 << 17;
-/// Retention period of receipts on a gateway, in seconds of bank time. A rebuild needs them during
-/// the claim period.
+/// Retention period of receipts on a gateway, in seconds by the bank's clock. Rebuilding the bank's
+/// state needs them for as long as payments can be claimed.
 pub(crate) const GATEWAY_RECEIPTS_KEPT_S: u32 = 30 * 24 * 3600;
 /// Lifetime of a link's subscription to an author after it last submitted one of that author's
 /// entries, in seconds.
@@ -291,10 +302,11 @@ pub(crate) const RETENTION_PAGE_AUTHORS: usize = 128;
 /// Maximum number of items in a gateway's outbox.
 pub(crate) const OUTBOX_ITEMS_MAX: usize = 262_144;
 
-/// Upper bound on the outputs of one call, excluding deletions.
+/// Upper bound on the outputs of one engine call, excluding deletions.
 ///
-/// It covers one sync turn, or a full publish command forwarded on every link. A gateway's crowd
-/// adds one output per phone for each item that concerns that phone.
+/// It covers one turn of a sync session, or a full publish command forwarded on every link. A
+/// gateway's additional phones ([`CROWD_MAX`]) add one output per phone for each item that concerns
+/// that phone.
 pub const OUTPUTS_MAX: usize = 4 * (PUBLISH_ITEMS_MAX * LINKS_MAX + ITEMS_PER_TURN_MAX);
 
 /// Maximum size of an engine message, in bytes. The longest, apart from items and sync messages, is

@@ -50,17 +50,17 @@ use uplink::Neighbours;
 /// A received message that the engine must pass to another component.
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum PeerMessage {
-    /// An item that was pushed outside a sync session, or sent in reply to an offer.
+    /// An item that was pushed outside a sync session, or sent in reply to a payment offer.
     Item(Vec<u8>),
     /// Sync session outputs, to be executed in order.
     Session(Vec<Out>),
-    /// An item that the session skipped, because the peer sent too many entries that relays do not
-    /// carry. If `is_early`, it may have been pushed before the session began, and will not be
-    /// pushed again.
+    /// An item that the sync session skipped, because the peer sent too many entries that are not
+    /// eligible for replication. If `is_early`, it may have been pushed before the session began,
+    /// and will not be pushed again.
     Skipped { item: Vec<u8>, is_early: bool },
     /// A payment with the records that its payee needs to validate it.
     Offer(Offer),
-    /// A payee's reply that it has no final verdict yet.
+    /// A payee's reply that it cannot yet accept or refuse a payment.
     NotNow { entry: Hash, reason: DeferReason },
     /// A web wallet's request to this hub's mailbox.
     Mailbox(MailboxRequest),
@@ -68,9 +68,9 @@ pub(crate) enum PeerMessage {
     Proved(AuthorId),
     /// The bank was restored from a backup at this Unix time.
     Restored(u32),
-    /// The peer has announced its village.
+    /// The peer has announced its village (local replication group).
     Village,
-    /// A payer's encrypted name card, forwarded by a village hub.
+    /// A payer's bank-signed name, encrypted for the payee and forwarded by a village hub.
     Card { payer: AuthorId, sealed: [u8; SEALED_BYTES] },
 }
 
@@ -81,9 +81,9 @@ pub(crate) enum MailboxRequest {
     Payment { payee: AuthorId, offer: Offer },
     /// An acknowledgement of an incoming payment.
     Answered(PaymentAck),
-    /// The wallet's name card, encrypted for a payee.
+    /// The wallet's bank-signed name (name card), encrypted for a payee.
     Card { payee: AuthorId, sealed: [u8; SEALED_BYTES] },
-    /// A request for the courier parcel.
+    /// A request for the hub's pending payments, which the wallet will carry to the bank.
     Courier,
 }
 
@@ -97,9 +97,10 @@ pub(crate) struct Links {
     links: LinkTable,
     /// Logical clock for link eviction. It advances when a link opens or delivers a new item.
     activity_clock: u64,
-    /// The bank and full-sync policy, if this node is a filtering gateway.
+    /// The bank, and the policy for which peers get all records. Set only on a gateway that filters
+    /// what its peers receive.
     gateway: Option<(BankNumber, FullSync)>,
-    /// The id of this node's village.
+    /// The id of this node's village (local replication group).
     village: [u8; 8],
     /// A role assigned in advance to the next link that opens.
     expected: Option<(LinkId, LinkRole)>,
@@ -211,8 +212,8 @@ impl Links {
                 {
                     return None;
                 }
-                // Not a violation if untrusted: the sender may have accepted this gateway's proof
-                // before sending its own.
+                // An unauthenticated gateway is not penalised here: it may have accepted this
+                // gateway's key proof before sending its own.
                 Ok(Message::Post { payee, offer }) if is_gateway => {
                     if is_trusted && !self.deliver(step, payee, &offer) {
                         self.undelivered.push(step, payee, offer.entry.to_vec());
@@ -267,11 +268,11 @@ impl Links {
         if !key_proof::is_valid(&self.network, &link.handshake_hash, theirs, &author, &signature) {
             return false;
         }
-        // Remove the link before changing its key, because the crowd indexes links by the key that
-        // they had when demoted.
+        // Remove the link before changing its key, because the link table may index it by the old
+        // key.
         let Some(mut link) = self.links.remove(&id) else { return true };
-        // One link counts as one neighbour, however many keys it proves. A village node waits until
-        // it knows the peer's village.
+        // One link counts as one neighbour, however many keys it authenticates with. A node that
+        // belongs to a village waits until it knows the peer's village.
         let is_neighbour = !link.is_box() && !self.filters() && !self.has_village();
         if link.proven.replace(author).is_none() && is_neighbour {
             self.neighbours.record_contact(step.now(), author);
@@ -344,8 +345,8 @@ impl Links {
         }
     }
 
-    /// Sends a message on all fully served links, except payment links and links to a hub, which
-    /// use mailbox messages.
+    /// Sends a message on all links with full synchronisation, except payment links and links to a
+    /// village hub, which use mailbox messages.
     pub(crate) fn broadcast(&self, step: &mut Step<'_>, message: &[u8]) {
         let hears = |link: &Link| link.kind != LinkKind::Payment && !link.is_box();
         for (id, _) in self.links.front.iter().filter(|(_, link)| hears(link)) {

@@ -34,7 +34,8 @@ pub struct EngineLoader {
 }
 
 impl EngineLoader {
-    /// Starts loading. `banks` holds the stored certificates and bulletins, as encoded items.
+    /// Starts loading. `banks` holds the stored bank certificates and heartbeats (bulletins), as
+    /// encoded items.
     ///
     /// `author` is this device's identity, if it has a wallet. Together with `config`, it
     /// determines which other authors are replicated.
@@ -58,7 +59,7 @@ impl EngineLoader {
             let nothing: BTreeMap<Key, Vec<u8>> = BTreeMap::new();
             let verified = replica.trust().verify(item).ok();
             let applied = verified.map(|item| replica.apply(item, &nothing));
-            // The store mirrors the replica, so each item must apply without displacing another.
+            // The store mirrors the replica, so applying an item must not replace or evict another.
             sound &= applied.is_some_and(|applied| applied.changes.len() == 1);
         }
         Self { replica, state: Vec::new(), has_marker: false, sound }
@@ -115,7 +116,7 @@ impl EngineLoader {
 }
 
 /// Applies the receipts that only the wallet retained to the replica. Returns the keys of the items
-/// that they displace.
+/// that they evict.
 fn reapply_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -> Vec<Key> {
     let receipts = wallet.own_keys().into_iter().filter(|key| matches!(key, Key::Receipt(..)));
     let lacking: Vec<Key> = receipts.filter(|key| !replica.is_cached(key)).collect();
@@ -134,8 +135,8 @@ fn reapply_receipts(replica: &mut Replica, wallet: &Wallet, shelf: &dyn Shelf) -
     gone
 }
 
-/// Creates an empty replica with the configured scope (shard). The scope includes `author`, so that
-/// a device's own log is always in its replicated core.
+/// Creates an empty replica for the configured range of authors (shard). The range includes
+/// `author`, so that a device always replicates its own log.
 pub(crate) fn new_replica(config: &Config, network: Network, author: Option<AuthorId>) -> Replica {
     let position = author.map_or(0, |author| Positions::new(&network.id()).of(&author));
     let scope = Range::around(config.scope_bits, position);

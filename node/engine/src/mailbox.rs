@@ -64,8 +64,8 @@ impl Mailbox {
         self.villagers().chain(self.letters.iter().map(|(address, _)| address.payer))
     }
 
-    /// Forwards a payer's encrypted name card to the payee, and stores it while a payment waits for
-    /// that payee.
+    /// Forwards a payer's encrypted, bank-signed name to the payee, and stores it while a payment
+    /// waits for that payee.
     pub(crate) fn handle_card(
         &mut self,
         context: &mut MailboxContext<'_, '_>,
@@ -125,7 +125,8 @@ impl Mailbox {
         }
     }
 
-    /// Sends a web wallet its waiting payments and name cards, after the link's first sync session.
+    /// Sends a web wallet its waiting payments and their payers' encrypted names, after the link's
+    /// first sync session.
     pub(crate) fn deliver_waiting(
         &mut self,
         context: &mut MailboxContext<'_, '_>,
@@ -150,8 +151,8 @@ impl Mailbox {
         }
     }
 
-    /// Handles a payee's acknowledgement of a payment, received from this hub or by QR code. The
-    /// receipt is forwarded to the payer and stored for couriers.
+    /// Handles a payee's acknowledgement of a payment that it received from this hub or by QR code.
+    /// The receipt is forwarded to the payer, and stored for delivery to the bank.
     pub(crate) fn handle_acknowledgement(
         &mut self,
         context: &mut MailboxContext<'_, '_>,
@@ -178,7 +179,7 @@ impl Mailbox {
         self.letters.put(context, address, letter);
     }
 
-    /// Forwards a payee's "no verdict yet" reply to the payer.
+    /// Forwards to the payer a payee's reply that it cannot yet accept or refuse the payment.
     pub(crate) fn handle_deferral(
         &self,
         context: &mut MailboxContext<'_, '_>,
@@ -200,8 +201,8 @@ impl Mailbox {
         }
     }
 
-    /// Pushes a new item to the web wallets that it concerns, and deletes the letters that it makes
-    /// obsolete.
+    /// Pushes a new item to the web wallets that it concerns, and deletes the stored payments and
+    /// receipts that it makes obsolete.
     pub(crate) fn forward(
         &mut self,
         context: &mut MailboxContext<'_, '_>,
@@ -226,7 +227,8 @@ impl Mailbox {
         let pages = context.links.web_wallets(context.replica).filter(|page| concerns(page.author));
         let pages = pages.map(|page| page.link).filter(|page| source.link() != Some(*page));
         for page in pages.collect::<Vec<_>>() {
-            // A wallet accepts an alert only for a known author, so send the author's grant first.
+            // A wallet accepts a freeze or double-spend proof only for a known author, so send the
+            // author's grant first.
             if let Some(grant) = alert_grant(context.replica, &key) {
                 context.step.send(page, Payload::Item(grant));
             }
@@ -235,9 +237,9 @@ impl Mailbox {
         self.sweep(context, key);
     }
 
-    /// Deletes the letters of decided payments that are acknowledged or have expired uncollected. A
-    /// refusal is kept while the bank reports the payment as settled, since the bank has yet to see
-    /// it.
+    /// Deletes stored payments that the bank has processed, once they are acknowledged or have
+    /// expired uncollected. A payee's refusal is kept while the bank reports the payment as
+    /// settled, since the bank has yet to see it.
     fn sweep(&mut self, context: &mut MailboxContext<'_, '_>, new_key: Key) {
         let is_obsolete = |address: &Address, letter: &Letter| match new_key {
             Key::Checkpoint(payer) if payer == address.payer && letter.payment.is_none() => {

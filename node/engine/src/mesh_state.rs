@@ -14,7 +14,8 @@ pub(crate) struct MeshState {
     /// See [`crate::control::MeshStatus::alerts_as_of`].
     pub(crate) alerts_as_of: Option<u32>,
     pub(crate) usage: Usage,
-    /// The time of the last bank restore for which this device has resubmitted its payments, or 0.
+    /// The time of the bank's last restore from backup for which this device has resubmitted its
+    /// payments, or 0.
     pub(crate) resubmitted_for: u32,
 }
 
@@ -44,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn first_format_version_loads() {
+    fn state_stored_in_first_format_version_still_loads() {
         let stored = codec::encode(&(Some(7_u32), Usage::default()));
         let state = MeshState::take(&mut alloc::vec![(KEY.to_vec(), stored)]).unwrap();
         assert_eq!(state, MeshState { alerts_as_of: Some(7), ..MeshState::default() });

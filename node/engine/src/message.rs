@@ -1,9 +1,10 @@
-//! Engine-level link messages: payment offers, replies and key proofs. Tags 1 to 15 are reserved
-//! for sync sessions.
+//! Engine-level link messages: payment offers, replies and proofs of key possession. Tags 1 to 15
+//! are reserved for sync sessions.
 //!
-//! Mailbox messages and courier parcels pass only between a web wallet and a village hub, so older
-//! releases never receive them. Tags 23 to 26 go only to a peer that has announced support for
-//! alert sync, and tag 27 only to one that supports villages.
+//! Mailbox messages, and the bundles that phones carry to the bank, pass only between a web wallet
+//! and a village hub, so older releases never receive them. Tags 23 to 26 go only to a peer that
+//! has announced support for syncing freezes and double-spend proofs separately, and tag 27 only to
+//! one that supports villages (local replication groups).
 
 use crate::limits::{MESSAGE_BYTES_MAX, WATCHED_PER_MESSAGE_MAX};
 use alloc::vec::Vec;
@@ -38,9 +39,9 @@ pub(crate) const TAG_SYNC_LAST: u8 = 15;
 /// A payee's reply to a payment offer.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) enum Reply {
-    /// The final verdict: a signed receipt, as an encoded item.
+    /// The payee's final acceptance or refusal: a signed receipt, as an encoded item.
     Receipt(List<u8, ITEM_BYTES_MAX>),
-    /// No final verdict yet, for the given reason.
+    /// The payee cannot accept or refuse the payment yet, for the given reason.
     NotNow { entry: Hash, reason: DeferReason },
 }
 
@@ -58,7 +59,7 @@ pub(crate) struct PaymentAck {
     pub(crate) payer: AuthorId,
     pub(crate) entry: Hash,
     pub(crate) sequence: u32,
-    /// The receipt's id, or `None` if the bank decided the payment before the payee saw it.
+    /// The receipt's id, or `None` if the bank processed the payment before the payee saw it.
     pub(crate) receipt: Option<Hash>,
     pub(crate) is_refusal: bool,
 }
@@ -67,7 +68,8 @@ pub(crate) struct PaymentAck {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Watched {
     pub(crate) author: AuthorId,
-    /// The highest grant serial that the sender holds, or `None` if it lacks the enrolment grant.
+    /// The highest grant serial number that the sender holds, or `None` if it lacks even the
+    /// author's first (enrolment) grant.
     pub(crate) held: Option<Serial>,
 }
 
@@ -90,16 +92,18 @@ pub(crate) enum Message {
         offer: Offer,
     },
     Answered(PaymentAck),
-    /// One item of a hub's courier parcel, or of the bank's response that a courier returns.
+    /// One item of a bundle that a phone carries from a village hub to the bank, or of the bank's
+    /// response that it carries back.
     ParcelItem(List<u8, ITEM_BYTES_MAX>),
-    /// The end of a parcel. From a courier, it also requests the hub's parcel.
+    /// Ends a bundle of `ParcelItem` messages. Sent by a phone, it also requests the hub's bundle
+    /// for the bank.
     ParcelEnd {
         payments: u32,
     },
     Watch(List<Watched, WATCHED_PER_MESSAGE_MAX>),
     GatewayProof(GatewayProof),
-    /// A payer's encrypted name card. `party` is the payee when a web wallet sends it, and the
-    /// payer when a hub forwards it.
+    /// A payer's encrypted, bank-signed name. `party` is the payee when a web wallet sends it, and
+    /// the payer when a hub forwards it.
     Card {
         party: AuthorId,
         sealed: [u8; SEALED_BYTES],
@@ -108,7 +112,7 @@ pub(crate) enum Message {
     Restored {
         at: u32,
     },
-    /// The id of the sender's village, or zeros if it has none.
+    /// The id of the sender's village (local replication group), or zeros if it has none.
     Village([u8; 8]),
 }
 

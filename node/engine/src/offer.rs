@@ -10,7 +10,7 @@ use hundi_ledger::record::entry::{Header, SignedHeader};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Replica, Shelf};
 
-/// Builds the offer for an encoded entry from the newest records held of its payer.
+/// Builds the payment offer for an encoded entry, by bundling it with the payer's newest records.
 pub(crate) fn compose(
     replica: &Replica,
     shelf: &dyn Shelf,

@@ -1,9 +1,9 @@
 //! A gateway's durable handover between its mesh node and its bank, so that start-up need not
 //! compare their whole stores.
 //!
-//! The *outbox* lists the stored items that the bank has yet to process. It omits entries, which
-//! simply stay undecided until processed. The *cursor* records how far the bank's records have been
-//! published. Without a cursor, the gateway compares everything.
+//! The *outbox* lists the stored items that the bank has yet to process. It omits log entries,
+//! whose pending state the replica already tracks. The *cursor* records how far the bank's records
+//! have been published. Without a cursor, the gateway compares everything.
 
 use crate::error::LoadError;
 use crate::input::Source;
@@ -23,8 +23,8 @@ pub(crate) struct Outbox {
     pub(crate) is_enabled: bool,
     keys: BTreeMap<Key, ()>,
     cursor: Option<Vec<u8>>,
-    /// Whether an item was dropped from the full outbox. If so, no cursor may be stored until the
-    /// next start.
+    /// Whether an item was dropped from the full outbox. If so, the bank's publishing position (the
+    /// cursor) must not be stored until the next start.
     has_overflowed: bool,
 }
 
@@ -90,7 +90,7 @@ mod tests {
     use hundi_ledger::id::{BankNumber, NetworkId};
 
     #[test]
-    fn overflow_clears_cursor_until_restart() {
+    fn outbox_overflow_clears_bank_cursor_until_restart() {
         let key =
             |number: usize| Key::Certificate(BankNumber((number >> 16) as u16), number as u16);
         let keys = (1..OUTBOX_ITEMS_MAX).map(|number| (key(number), ())).collect();

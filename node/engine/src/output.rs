@@ -92,8 +92,8 @@ pub enum Published {
     Known,
     /// The grant or certificate that validates the item is missing. Publish that first.
     Uncertified,
-    /// The author is certified, but this node does not carry the item, for example because it
-    /// exceeds the author's grant or window of undecided entries.
+    /// The author is certified, but this node does not relay the item, for example because it
+    /// exceeds the author's grant or the per-author limit on pending entries.
     NotCarried,
     /// The item is malformed, belongs to another network or has an invalid signature.
     Invalid,
@@ -110,7 +110,7 @@ pub enum Answer {
     Pay(Result<Hash, PayError>),
     /// Response to [`crate::Command::Refund`]: the refund's id.
     Refund(Result<Hash, RefundError>),
-    /// Response to [`crate::Command::Close`]: the id of the closing entry.
+    /// Response to [`crate::Command::Close`]: the id of the entry that ends the spending grant.
     Close(Result<Hash, SignError>),
     /// Response to [`crate::Command::RequestGrant`]: the id of the request entry.
     RequestGrant(Result<Hash, SignError>),
@@ -121,8 +121,8 @@ pub enum Answer {
     Tell(Option<u64>),
     /// Response to [`crate::Command::Withdraw`]: the payment's id, if the request was already paid.
     Withdraw(Option<Hash>),
-    /// Response to [`crate::Command::Recall`]: the ids of all undecided recall entries, oldest
-    /// first.
+    /// Response to [`crate::Command::Recall`]: the ids of all pending entries that return offline
+    /// funds to the account, oldest first.
     Recall(Result<Vec<Hash>, PayError>),
 }
 
@@ -134,8 +134,8 @@ pub enum Event {
         /// The item's key.
         key: Key,
     },
-    /// A verified entry arrived that relays do not carry but its bank may need: it appears already
-    /// decided, or exceeds its author's limits.
+    /// A verified entry arrived that relays do not store but its bank may need: it appears to be
+    /// already processed, or exceeds its author's limits.
     ///
     /// Emitted only with [`crate::Config::intake`]. The same entry may be reported more than once.
     Intake {

@@ -18,7 +18,7 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::trust::Trust;
 
-/// A batch of items that a village hub gives to a courier for the bank.
+/// A batch of items that an offline village hub gives to a phone to carry to the bank.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Parcel {
     /// The items, encoded.
@@ -32,8 +32,8 @@ pub(crate) fn messages(parcel: Parcel) -> impl Iterator<Item = Message> {
     items.map(Message::ParcelItem).chain([Message::ParcelEnd { payments: parcel.payments }])
 }
 
-/// Returns the messages that deliver the bank's `answers` to a hub and request its next parcel. The
-/// parcel's arrival confirms that the hub has stored the answers.
+/// Returns the messages that deliver the bank's `answers` to a village hub and request its next
+/// batch of items for the bank. That batch's arrival confirms that the hub has stored the answers.
 pub fn leave(answers: Vec<Vec<u8>>) -> impl Iterator<Item = Vec<u8>> {
     messages(Parcel { items: answers, payments: 0 }).map(|message| message.encode())
 }
@@ -69,14 +69,16 @@ impl ParcelReceiver {
     }
 }
 
-/// The authors with a verified item in a parcel, with the ids and headers of their entries.
+/// The authors with a verified item in a batch carried from a village hub (a parcel), with the ids
+/// and headers of their entries.
 #[derive(Clone, Debug, Default)]
 pub struct ParcelSubjects(BTreeMap<AuthorId, Subject>);
 
 #[derive(Clone, Debug, Default)]
 struct Subject {
     entries: BTreeSet<Hash>,
-    /// The verified entry under the highest grant serial, which is the last grant to expire.
+    /// The verified entry under the grant with the highest serial number, which is the last to
+    /// expire.
     newest: Option<(Hash, Header)>,
 }
 
@@ -107,8 +109,8 @@ impl ParcelSubjects {
 }
 
 impl Engine {
-    /// Returns whether the banks have decided all entries of a parcel. `shelf` is as for
-    /// [`Engine::handle`].
+    /// Returns whether the banks have processed all entries in a batch carried from a village hub.
+    /// `shelf` is as for [`Engine::handle`].
     pub fn has_answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> bool {
         about.0.iter().all(|(id, Subject { entries, .. })| {
             let author = self.author(id, shelf);
@@ -116,9 +118,9 @@ impl Engine {
         })
     }
 
-    /// Builds the response to a parcel, as encoded items: the banks' certificates and bulletins,
-    /// the grants and alerts of the parcel's authors, and the checkpoints of those whose entries it
-    /// contains.
+    /// Builds the response to a batch carried from a village hub, as encoded items: the banks'
+    /// certificates and heartbeats (bulletins), the grants, freezes and double-spend proofs of the
+    /// batch's authors, and the checkpoints of those whose entries it contains.
     pub fn answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         let (replica, view) = (self.replica(), self.view(shelf));
         let trust = replica.trust();
@@ -132,14 +134,14 @@ impl Engine {
                 entitles(replica, author, header, author.entries().any(|it| it.id == *entry))
             });
             keys.extend(is_entitled.then_some(Key::Checkpoint(*id)));
-            // Include an alert's grant even if it has expired, because nodes reject the alert
-            // without it.
+            // Include the grant that a freeze or double-spend proof depends on even if it has
+            // expired, because nodes reject those records without it.
             let alert = replica.alert(id).filter(|key| matches!(key, Key::Grant(..)));
             keys.extend(alert.filter(|key| !grants.contains(key)));
             keys.extend([Key::Freeze(*id), Key::Proof(*id)]);
         }
-        // Bulletins go last, so that advancing bank time cannot expire a payment before its outcome
-        // is applied.
+        // Bulletins (the banks' signed time) go last, so that a later time cannot expire a payment
+        // before its outcome is applied.
         keys.extend(trust.network().definition().banks.iter().map(|it| Key::Bulletin(it.number)));
         keys.iter().filter_map(|key| view.item(key)).collect()
     }

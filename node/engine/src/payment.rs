@@ -12,7 +12,7 @@ use hundi_ledger::money::Amount;
 pub enum PaymentState {
     /// The payer has signed and stored the entry, and it counts against the offline limit.
     Signed,
-    /// The payee has the entry, but has not given a final verdict.
+    /// The payee has the entry, but has not yet accepted or refused it.
     Delivered,
     /// The payee has accepted the payment with a signed receipt.
     Received,
@@ -25,7 +25,7 @@ pub enum PaymentState {
     Rejected,
     /// The bank has found a conflicting entry by the payer, and a review will decide.
     Contested,
-    /// The claim period has expired without a known outcome.
+    /// The deadline for reaching the bank has passed without a known outcome.
     Lapsed,
 }
 

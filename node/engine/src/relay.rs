@@ -31,15 +31,18 @@ pub(crate) struct Relay {
     replica: Replica,
     verifier: Verifier,
     faults: Faults,
-    /// Whether to also verify entries that relays do not carry, for a gateway's bank.
+    /// Whether to also verify entries that are not eligible for replication, so that a gateway can
+    /// pass them to its bank.
     intake: bool,
-    /// Whether every author has a stored summary.
+    /// Whether every author has a stored summary for fast start-up.
     summarised: bool,
-    /// Stored items that the load found unnecessary. The first call deletes them.
+    /// Stored items that turned out to be unnecessary at load time. The first engine call deletes
+    /// them.
     superfluous: Vec<Key>,
-    /// Keys of outdated summaries and of their completion marker. The first call deletes them.
+    /// Keys of outdated per-author summaries and of their completion marker. The first engine call
+    /// deletes them.
     stale: Vec<Vec<u8>>,
-    /// Authors whose personal data was erased, and whose named grants are therefore rejected.
+    /// Authors whose personal data was erased. Grants that contain their names are rejected.
     erased: BTreeSet<AuthorId>,
 }
 
@@ -68,7 +71,7 @@ impl From<VerifyError> for Published {
 
 impl Relay {
     /// Creates a relay. `summarised` says whether `replica` was restored from a complete set of
-    /// summaries.
+    /// per-author summaries.
     pub(crate) fn new(replica: Replica, faults: Faults, summarised: bool, intake: bool) -> Self {
         let (superfluous, stale) = (Vec::new(), Vec::new());
         let verifier = Verifier::default();
@@ -76,7 +79,7 @@ impl Relay {
         Self { replica, verifier, faults, intake, summarised, superfluous, stale, erased }
     }
 
-    /// Schedules items and state rows for deletion in the first call.
+    /// Schedules items and state rows for deletion in the first engine call.
     pub(crate) fn schedule_deletion(&mut self, items: Vec<Key>, state: Vec<Vec<u8>>) {
         (self.superfluous, self.stale) = (items, state);
     }
@@ -139,7 +142,7 @@ impl Relay {
         self.replica.forget_names(author, step).into_iter().for_each(|change| step.change(change));
     }
 
-    /// Verifies the header that accompanied an offered entry.
+    /// Verifies the previous entry's header, which a payer sends along with a payment.
     pub(crate) fn verify_header(&mut self, header: SignedHeader) -> Option<Verified<SignedHeader>> {
         header.verify_with(&self.replica.network(), &mut self.verifier).ok()
     }

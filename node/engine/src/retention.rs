@@ -22,12 +22,13 @@ use hundi_ledger::replica::{Key, Replica};
 
 const AGE_PREFIX: &[u8] = b"author/~age/";
 const TOMBSTONE_PREFIX: &[u8] = b"author/~tombstones/";
-/// Number of sweeps per retention period.
+/// Number of cleanup sweeps per retention period.
 const SWEEPS: u32 = 12;
 /// Maximum number of tombstones in one stored row.
 const TOMBSTONES_PER_ROW: usize = 512;
 
-/// The key of a row of tombstones: its expiry in bank time, and its first receipt id.
+/// The key of a row of deleted-receipt tombstones: its expiry by the bank's clock, and its first
+/// receipt id.
 type TombstoneRow = (u32, Hash);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +58,8 @@ struct Age {
     receipts: Vec<(u32, [u8; 4])>,
 }
 
-/// One author's expired receipts, and whether it is an expired guest.
+/// One author's expired receipts, and whether the author has been inactive (no spending grant or
+/// pending entry) long enough to be deleted.
 pub(crate) struct Expired {
     pub(crate) receipts: Vec<Hash>,
     pub(crate) is_guest: bool,
@@ -75,7 +77,7 @@ pub(crate) struct Retention {
     swept: Option<u32>,
     /// Authors that the running sweep has yet to visit.
     due: Vec<AuthorId>,
-    /// Authors that a full village has yet to evict.
+    /// Authors still to be evicted because this node holds too many.
     pub(crate) evicting: Vec<AuthorId>,
 }
 
@@ -107,7 +109,8 @@ impl Retention {
         banks.map(|bank| replica.bank_time(bank)).max().unwrap_or(0)
     }
 
-    /// Expires tombstones and starts a sweep, if a new bulletin or checkpoint makes either due.
+    /// Expires tombstones and starts a cleanup sweep, if a new bank heartbeat (bulletin) or
+    /// checkpoint makes either due.
     pub(crate) fn note_new(&mut self, step: &mut Step<'_>, replica: &mut Replica, key: &Key) {
         if matches!(key, Key::Bulletin(_)) {
             self.expire_tombstones(step, replica);
@@ -127,7 +130,7 @@ impl Retention {
         }
     }
 
-    /// Begins a sweep if bank time has entered a new period.
+    /// Begins a cleanup sweep if the bank's clock has entered a new sweep period.
     fn schedule(&mut self, replica: &Replica, policy: Policy) {
         let bank_time = self.bank_time(replica);
         let period = Some(policy.period(bank_time));
@@ -148,8 +151,8 @@ impl Retention {
         !self.due.is_empty() || !self.evicting.is_empty()
     }
 
-    /// Sweeps the next batch of authors: timestamps new receipts and guests, and returns the
-    /// expired ones.
+    /// Sweeps the next batch of authors: timestamps new receipts and newly inactive authors, and
+    /// returns those past their retention period.
     pub(crate) fn sweep(
         &mut self,
         step: &mut Step<'_>,
@@ -157,8 +160,8 @@ impl Retention {
     ) -> Vec<(AuthorId, Expired)> {
         let Some(policy) = self.policy else { return Vec::new() };
         let bank_time = self.bank_time(replica);
-        // Prefer local time: the newest bulletin may be days old, so the next one would expire new
-        // timestamps at once.
+        // Prefer local time: the bank's last signed time may be days old, so its next update would
+        // expire new timestamps at once.
         let now = step.now().clamp(bank_time, bank_time.saturating_add(TOMBSTONE_KEPT_S));
         let page = take_page(&mut self.due).into_iter().map(|author| {
             let before = self.ages.remove(&author).unwrap_or_default();
@@ -178,7 +181,7 @@ impl Retention {
     }
 
     /// Tombstones these receipts for some days so that they are not accepted again, if this node
-    /// belongs to a village.
+    /// belongs to a village (a local replication group).
     pub(crate) fn add_tombstones(
         &mut self,
         step: &mut Step<'_>,

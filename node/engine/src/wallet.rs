@@ -75,7 +75,7 @@ pub struct Keys {
     pub sealing: SealingSecret,
 }
 
-/// An incoming payment that awaits this device's verdict.
+/// An incoming payment that this device has not yet accepted or refused.
 pub(crate) struct PendingPayment {
     entry: Verified<Entry>,
     plaintext: Plaintext,
@@ -109,14 +109,15 @@ pub(crate) struct Wallet {
     own: BTreeMap<u32, Hash>,
     /// Entries that must still be delivered to the bank or the payee. See `Record::is_open`.
     open: BTreeSet<Hash>,
-    /// Decided entries that are retained until their claim period ends.
+    /// Entries that the bank has processed, retained until their claim deadline in case the bank
+    /// loses them.
     kept: BTreeSet<Hash>,
     /// The `kept` entries that a newer checkpoint shows the bank to have lost, and that must be
     /// resubmitted.
     lost: BTreeSet<Hash>,
-    /// Outgoing payments without a final verdict from their payee, by sequence number.
+    /// Outgoing payments that their payee has not yet accepted or refused, by sequence number.
     unanswered: BTreeMap<u32, Hash>,
-    /// Entries whose claim period expired without a known outcome.
+    /// Entries whose deadline for reaching the bank passed without a known outcome.
     lapsed: BTreeSet<Hash>,
     requests: BTreeMap<RequestId, OpenRequest>,
     /// The multi-part payment that each entry belongs to. `sales` is the reverse index.
@@ -125,15 +126,18 @@ pub(crate) struct Wallet {
     waiting: BTreeMap<Hash, PendingPayment>,
     /// When the timer last revalidated the `waiting` payments, in Unix milliseconds.
     validated_ms: u64,
-    /// Receipts of open entries, which stay in the store even if the replica drops them.
+    /// Receipts of entries that must still be delivered. They stay in the store even if the replica
+    /// drops them.
     receipts: BTreeSet<Hash>,
-    /// Receipts of entries that are no longer open. These are ignored if they arrive again.
+    /// Receipts of entries that need no further delivery. These are ignored if they arrive again.
     receipts_done: BTreeSet<Hash>,
-    /// The checkpoints most recently received on links, including superseded ones.
+    /// The bank checkpoints (signed payment outcomes) most recently received on links, including
+    /// superseded ones.
     recent_checkpoints: VecDeque<Signed<Checkpoint>>,
     names: Names,
     shared: SharedSecrets,
-    /// Content keys of open outgoing payments, needed to decrypt their receipts.
+    /// Encryption keys of outgoing payments that must still be delivered, needed to decrypt their
+    /// receipts.
     content: BTreeMap<Hash, ContentKey>,
     /// Effects queued for the engine to execute.
     effects: Vec<WalletEffect>,

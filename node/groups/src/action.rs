@@ -59,7 +59,7 @@ pub(crate) enum Action {
         bill: String,
         hold: Collection,
     },
-    /// Reminds the given member to pay this phone's member.
+    /// Reminds the given member to pay this phone's owner.
     Remind(String),
     /// Publishes this member's reusable payment request.
     Code(String),
@@ -70,7 +70,8 @@ pub(crate) enum Action {
 }
 
 impl Group {
-    /// Applies an action. Payments can be recorded even in a full group, and after leaving.
+    /// Applies an edit that concerns balances. Payments can be recorded even if the group has
+    /// reached its size limit, or this member has left.
     pub(crate) fn act(&mut self, action: Action) -> Result<(), Refusal> {
         let me = hex(&self.me());
         let row = match action {

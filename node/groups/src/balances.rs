@@ -24,7 +24,7 @@ pub(crate) struct Summary {
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) bills: Vec<Expense>,
     pub(crate) payments: Vec<Payment>,
-    /// For a former member, the bills in the group's latest statement.
+    /// For a former member, the bills in the latest statement that the group sent them.
     pub(crate) statement: Option<Vec<StatementLine>>,
 }
 
@@ -161,8 +161,9 @@ impl BalanceBuilder<'_> {
             if rest > 0 {
                 due.insert(part.member.clone(), rest);
             }
-            // Until the bank's result is known, the share may have been paid. Presume that an older
-            // wallet's collection succeeded, so that an upgrade does not revive old debts.
+            // Until the bank reports the result of collecting the bill, the share may have been
+            // paid. Presume that a collection started by an older wallet succeeded, so that an
+            // upgrade does not revive old debts.
             if bill.heading.is_asked && hold.is_none() {
                 let target = if is_legacy { &mut self.balances } else { &mut self.collecting };
                 target.pay([Some(index), payee], rest);

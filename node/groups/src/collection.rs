@@ -5,7 +5,8 @@ use crate::document::Document;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// The state of one attempt to collect a bill. When reports conflict, the later variant wins.
+/// The state of one attempt by the bank to collect a bill's shares. When members' reports conflict,
+/// the later variant wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
@@ -45,8 +46,8 @@ impl Collection {
         matches!(self.state, State::Open | State::Paid)
     }
 
-    /// Returns the document key and value for this report. Each attempt and state has its own key,
-    /// so concurrent reports never conflict.
+    /// Returns the document key and value for this report of a bill's collection. Each collection
+    /// attempt and state has its own key, so concurrent reports never conflict.
     pub(crate) fn row(&self, bill: &str) -> (String, String) {
         (format!("b/{bill}/hold/{}-{:?}", self.attempt, self.state), json!(self).to_string())
     }

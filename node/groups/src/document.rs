@@ -82,7 +82,7 @@ impl Document {
     }
 
     /// Returns whether the document exceeds half of its compressed or uncompressed size limit. The
-    /// other half is headroom for concurrent edits.
+    /// remaining half is headroom for concurrent edits.
     pub(crate) fn is_full(&self) -> bool {
         self.saved.bytes.len() > PARCEL_BYTES_MAX / 2
             || borsh::object_length(&self.texts).is_ok_and(|it| it > UNPACKED_BYTES_MAX / 2)

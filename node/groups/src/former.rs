@@ -19,12 +19,12 @@ use std::collections::BTreeMap;
 
 /// Maximum number of bills listed in a statement. Its balance still covers all bills.
 const LINES_MAX: usize = 50;
-/// Maximum size of a row that a former member can add to the document, in bytes.
+/// Maximum size of a key-value pair that a former member can add to the group's document, in bytes.
 const ROW_BYTES_MAX: usize = 1_024;
-/// Maximum number of rows accepted from a former member in one message.
+/// Maximum number of key-value pairs accepted from a former member in one message.
 const ROWS_MAX: usize = 100;
 
-/// The number of the last encrypted update (parcel) read from each sender.
+/// The version number of the last encrypted update read from each sender.
 pub(crate) type Cursor = BTreeMap<String, u64>;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,7 +41,8 @@ struct Message {
     /// The debt statement, or `None` in a message from a former member.
     statement: Option<Statement>,
     settlements: Vec<Settlement>,
-    /// Document rows: the settlements' events, reminders and counterparties.
+    /// Key-value pairs of the group's document: the settlements' change log events, reminders and
+    /// counterparties.
     rows: BTreeMap<String, String>,
 }
 
@@ -50,8 +51,8 @@ impl Group {
         serde_json::from_str(self.document.text(&format!("statement/{}", hex(&self.me())))).ok()
     }
 
-    /// Returns the row that preserves a departing member's name, if a bill or payment refers to
-    /// them.
+    /// Returns the key-value pair that preserves a departing member's name, if a bill or payment
+    /// refers to them.
     pub(crate) fn retain_name(&self, id: &str, name: &str) -> Option<(String, String)> {
         let person = people(&self.document).into_iter().find(|it| it.has_id(id))?;
         self.summary().involves(&person).then(|| (format!("m/{id}/was"), name.to_owned()))
@@ -70,7 +71,8 @@ impl Group {
         self.statement().is_some() || !self.document.present().contains(&hex(&self.me()))
     }
 
-    /// Like [`Group::ask`], for the channel between members and former members.
+    /// Builds a sync request like [`Group::ask`], for the channel between members and former
+    /// members.
     pub(crate) fn former_sync_request(
         &self,
         brings: Option<&[u8; 32]>,
@@ -166,7 +168,8 @@ impl Group {
         Message { statement: Some(statement), ..message }
     }
 
-    /// Like [`Group::hear`], for the channel between members and former members.
+    /// Processes a relay's response like [`Group::hear`], for the channel between members and
+    /// former members.
     pub(crate) fn handle_former_response(
         &mut self,
         answer: &Answer,
@@ -214,8 +217,9 @@ impl Group {
         }
     }
 
-    /// Returns the rows to accept from a former member, who may record their own payments, remind
-    /// debtors and update their payment code, but not reinstate a cancelled record.
+    /// Returns the key-value pairs to accept from a former member, who may record their own
+    /// payments, remind debtors and update their payment code, but not reinstate a cancelled
+    /// record.
     fn rows_of_former(&self, id: &str, mut message: Message) -> Option<Vec<(String, String)>> {
         let (document, people) = (&self.document, people(&self.document));
         let former = &people[position(&people, id)?];

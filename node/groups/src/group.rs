@@ -129,7 +129,8 @@ pub(crate) struct LocalState {
     version: u8,
     pub(crate) id: GroupId,
     seed: [u8; 32],
-    /// A pending join, kept until the first update from the group is decrypted.
+    /// A pending request to join the group, kept until the first update from the group is
+    /// decrypted.
     pub(crate) waiting: Option<(Invitation, Person)>,
     skips: BTreeMap<MemberId, u64>,
     pub(crate) trouble: Option<Trouble>,

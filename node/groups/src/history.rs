@@ -47,7 +47,8 @@ pub(crate) struct Event {
     title: String,
     /// Old and new values, by key within the bill.
     pub(crate) changes: BTreeMap<String, [String; 2]>,
-    /// For an older wallet's unsigned edit, its claimed author. `by` then only logged the edit.
+    /// The claimed author of an unsigned edit made by an older wallet. `by` is then only the member
+    /// who logged it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unsigned_by: Option<String>,
 }

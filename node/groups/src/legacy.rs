@@ -1,7 +1,7 @@
-//! Compatibility with wallets that predate balances.
+//! Compatibility with older wallets, which predate group balances.
 //!
 //! Those wallets compute shares from the same keys, so new kinds of bill are encoded in their
-//! terms. They neither fix a bill's participants nor log their edits; the first current wallet that
+//! terms. They neither pin a bill's participants nor log their edits; the first current wallet that
 //! merges such an edit does both for them.
 
 use crate::document::Document;
@@ -12,10 +12,10 @@ use crate::view::{Bill, Person, people, position};
 use hundi_engine::board::MemberId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Value of a bill's `asked` key that fixes its participants without implying a bank collection.
-/// Any value of that key excludes later joiners.
+/// Value of a bill's `asked` key that pins its participants without implying that the bank is
+/// collecting it. Any value of that key excludes members who join later.
 pub(crate) const FIXED: &str = "fixed";
-/// Exact amounts are stored as one item per member, whose ID has this prefix.
+/// ID prefix of the line items that encode exact shares, one item per member.
 pub(crate) const EXACT: &str = "x";
 /// Several payers are encoded as a fake shop whose device id has this prefix. The bank knows no
 /// such payee, so an older wallet cannot collect the whole bill for one payer.
@@ -71,7 +71,8 @@ impl Document {
         self.bill_ids().filter(|id| self.text(&format!("b/{id}/asked")).is_empty())
     }
 
-    /// Returns the rows that pin a bill's default participants to the members in `among`.
+    /// Returns the key-value pairs that pin a bill's default participants to the members in
+    /// `among`.
     pub(crate) fn fix_shares(&self, bill: &str, among: &BTreeSet<String>) -> Vec<(String, String)> {
         let weights = format!("b/{bill}/w/");
         people(self)

@@ -38,7 +38,7 @@ enum CallKind {
         me: Person,
     },
     Edit(Edit),
-    /// Applies an action. Returns no bytes if nothing changed.
+    /// Applies an edit that concerns balances. Returns no bytes if nothing changed.
     Act(Action),
     Participate(Participation),
     Summary,
@@ -53,12 +53,13 @@ enum CallKind {
     },
     /// Processes the relay's response in the binary data.
     Hear,
-    /// `Ask` on the channel for former members.
+    /// Returns a sync request like `Ask`, on the channel for former members.
     AskFormer {
         brings: bool,
         cursor: Cursor,
     },
-    /// `Hear` on the channel for former members. Returns no bytes if nothing changed.
+    /// Processes the relay's response like `Hear`, on the channel for former members. Returns no
+    /// bytes if nothing changed.
     HearFormer {
         cursor: Cursor,
     },

@@ -63,7 +63,8 @@ impl Group {
         {
             return Err(Refusal::Full);
         }
-        // No wallet encrypts to this key, which has small order.
+        // Give the guest an all-zero encryption key. It has small order, so no wallet encrypts to
+        // it.
         let sender = Sender { sealing: SealingKey([0; 32]), ..Keys::new(entropy).sender };
         let id = hex(&sender.id());
         let guest = Person { name: sanitise_line(name, NAME_MAX)?, device: format!("{GUEST}{id}") };

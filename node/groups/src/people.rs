@@ -40,8 +40,8 @@ pub(crate) fn member_key(member: &MemberId, what: &str) -> String {
 pub(crate) const LEFT: &str = "left";
 
 impl Document {
-    /// Returns the rows that add a member. It replaces any member with the same device, which must
-    /// have lost or deleted its copy of the group.
+    /// Returns the key-value pairs that add a member. It replaces any member with the same device,
+    /// which must have lost or deleted its copy of the group.
     pub(crate) fn join_rows(&self, sender: &Sender, person: Person) -> Vec<(String, String)> {
         let earlier = self.members().into_iter();
         let earlier = earlier.filter(|it| !it.is_gone && it.person.device == person.device);
@@ -88,7 +88,7 @@ impl Document {
         all.filter_map(|it| unhex(it.text.strip_suffix(&gone)?)).collect()
     }
 
-    /// Returns the row that makes `secret` the current invitation secret.
+    /// Returns the key-value pair that makes `secret` the current invitation secret.
     pub(crate) fn invitation_row(&self, secret: &InvitationSecret) -> (String, String) {
         (INVITATION_KEY.to_owned(), format!("{}{}", hex(secret), self.departure_count_suffix()))
     }

@@ -14,10 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
-    /// Signed offline or held for review. It counts towards balances, so that nobody pays twice.
+    /// The payment is signed offline or held for review. It counts towards balances, so that nobody
+    /// pays twice.
     Pending,
     Paid,
-    /// Failed, refunded or undone.
+    /// The payment failed, or was refunded or undone.
     Void,
     /// Removed from the balances, along with the bills that it settled, when the group was cleared.
     Cleared,

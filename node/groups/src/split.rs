@@ -53,7 +53,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn remainder_goes_to_largest_fraction_then_first() {
+    fn rounding_remainder_goes_to_largest_fraction_then_earliest_share() {
         assert_eq!(divide(124_000, &[1; 5]), [24_800; 5]);
         assert_eq!(divide(100, &[0, 1, 1, 1]), [0, 34, 33, 33]);
         assert_eq!(divide(100, &[1, 2]), [33, 67]);
@@ -62,7 +62,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parts_sum_exactly_with_sub_unit_error(
+        fn shares_sum_exactly_and_each_errs_under_one_unit(
             sum in 0..1_u64 << 48,
             weights in prop::collection::vec(prop_oneof![0..3_u64, 0..1_u64 << 56], 1..50),
         ) {

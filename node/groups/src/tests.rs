@@ -41,7 +41,7 @@ fn forged_event_is_not_listed_or_undoable() {
 }
 
 #[test]
-fn legacy_collection_becomes_debt_only_on_failure() {
+fn bill_collected_by_older_wallet_becomes_debt_only_on_failure() {
     let owed = |group: &Group| group.summary().accounts.iter().map(|it| it.balance).max();
     for (state, expected) in [("paid", 0), ("expired", 450)] {
         let (mut asha, ravi, bill) = group_with_bill();

@@ -12,7 +12,8 @@ use hundi_ledger::join::{INVITATION_BYTES, JoiningDevice};
 use hundi_ledger::record::network::Network;
 use serde::{Deserialize, Serialize};
 
-/// Smaller clock differences are ignored.
+/// Difference between the device's and the bank's clock below which no correction is made, in
+/// milliseconds.
 const CLOCK_TOLERANCE_MS: u64 = 60_000;
 
 /// The secret of an invitation.

@@ -11,8 +11,8 @@ fn is_request_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || "-_=:".contains(character)
 }
 
-/// Parses the last payment request in `text`. A bare code takes the payee's card (bank-signed name)
-/// from a named request directly before it, as in `pay=…#HUNDI:…`.
+/// Parses the last payment request in `text`. A request without a name takes the payee's
+/// bank-signed name from a named request directly before it, as in `pay=…#HUNDI:…`.
 ///
 /// # Errors
 /// Fails if `text` contains no valid request for this network.

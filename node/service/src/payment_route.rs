@@ -51,7 +51,8 @@ fn choose(query: &RouteQuery, payee: Payee, limit: OfflineLimit) -> RouteChoice 
     let offline_preferred_max = match query.guardian {
         Some(GuardianRule::OfflineFirst) => offline_max,
         Some(_) => 0,
-        // One online payment is cheaper than several parts, if the payee can verify its receipt.
+        // One online payment is cheaper than an offline payment in several parts, if the payee can
+        // verify the bank's receipt.
         None if payee.reads_receipts => limit.single_minor,
         None => offline_max.max(limit.single_minor),
     };
@@ -114,13 +115,13 @@ mod tests {
     }
 
     #[test]
-    fn older_wallet_is_paid_in_parts_where_possible() {
+    fn older_wallet_gets_split_offline_payment_where_possible() {
         let expected = [NONE, Offline, Offline, Offline, Online, Both, Both, NONE];
         assert_eq!(routes(Payee { reads_receipts: false, ..SHOP }, true, &Value::Null), expected);
     }
 
     #[test]
-    fn guardian_rule_selects_route() {
+    fn guardian_rule_decides_between_online_and_offline_payment() {
         for (rule, connected, offline) in [
             ("online_first", Online, Offline),
             ("offline_first", Offline, Offline),
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn offline_payee_is_shown_proof_on_every_route() {
+    fn offline_payee_is_always_shown_proof_of_payment() {
         for is_offline in [true, false] {
             for choice in choices(Payee { is_offline, ..SHOP }, true, &Value::Null) {
                 assert_eq!(choice.shows_proof, is_offline);

@@ -33,7 +33,8 @@ pub enum DriverRoute {
     Request,
     /// [`wallet::pay`], plus connecting to the payee.
     Pay,
-    /// [`codes::Reader::take`], plus passing the scanned data to the engine.
+    /// [`codes::Reader::take`], which parses a scanned QR code, plus passing its data to the
+    /// engine.
     Code,
 }
 

@@ -102,7 +102,8 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
     })
 }
 
-/// Returns the number and freshness of the fraud alerts held at Unix time `now` (`GET /v1/alerts`).
+/// Returns how many freezes and double-spend proofs are held at Unix time `now`, and how up to date
+/// they are (`GET /v1/alerts`).
 pub fn alerts(engine: &Engine, now: u32) -> Alerts {
     let (status, mut alerts) = (engine.mesh_status(now), Alerts::default());
     alerts.live = status.alerts as u64;
@@ -225,8 +226,8 @@ pub(crate) fn read_link(engine: &Engine, link: &str) -> Result<named::NamedReque
 /// bank-verified name, if it may be shown.
 pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin: &str) -> String {
     let text = engine.name_record(&request.payee, shelf).and_then(|card| request.to_named(&card));
-    // A named request cannot carry hints, so they go in the query. Older wallet pages read only the
-    // fragment.
+    // A request that includes the payee's name has no room for connection hints, so they go in the
+    // URL's query. Older wallet pages read only the fragment.
     let session = request.hints.iter().find_map(|hint| hint.strip_prefix(BLE_HINT));
     let session = session.map(|session| format!("{BLE_PARAMETER}{session}"));
     let hints: Vec<_> =

@@ -51,7 +51,7 @@ pub async fn read_whole(request: Request, next: Next) -> Response {
     with_whole_body(request, |request| next.run(request)).await
 }
 
-/// [`read_whole`] for use inside another middleware.
+/// Buffers a small request body like [`read_whole`], for use inside another middleware.
 pub async fn with_whole_body<F: Future<Output = Response>>(
     request: Request,
     run: impl FnOnce(Request) -> F,

@@ -168,7 +168,8 @@ async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
     }
 }
 
-/// Executes an order's engine commands and returns its result once they are durable.
+/// Executes the engine commands of one wallet API request (an `Order`), and returns its result once
+/// they are durable.
 async fn execute_order<T: Send + 'static>(daemon: &Daemon, order: Order<T>) -> Result<T, ApiError> {
     let (commands, tell) = order.split();
     let mut last = None;

@@ -24,7 +24,8 @@ const CONNECT_EVERY_S: u32 = 30 * 60;
 /// Minimum interval between connections that only relay other people's payments, in seconds, so
 /// that each sends a batch.
 const RELAY_EVERY_S: u32 = 5 * 60;
-/// Estimated overhead of one relay connection, in bytes, including TLS and TCP/IP headers.
+/// Estimated overhead of one connection made to relay other people's payments, in bytes, including
+/// TLS and TCP/IP headers.
 const CONNECTION_BYTES: u32 = 8_000;
 /// How long the wallet counts as open after its last status request.
 const WALLET_OPEN: Duration = Duration::from_secs(60);
@@ -54,7 +55,8 @@ impl DataPlan {
     }
 }
 
-/// Shared network state that determines when the uplinks of a device and its delegate keys connect.
+/// Shared network state that determines when a device, and each key that it holds for another
+/// person's account, connects to the bank.
 #[derive(Debug, Default)]
 pub(super) struct Connectivity {
     state: Mutex<State>,
@@ -80,7 +82,7 @@ impl State {
         }
     }
 
-    /// Returns whether the uplink should stay open even when idle.
+    /// Returns whether the link to the bank should stay open even when idle.
     pub(super) fn keeps_link_open(&self) -> bool {
         let was_seen = || self.wallet_seen.is_some_and(|at| at.elapsed() < WALLET_OPEN);
         !self.is_metered()
@@ -104,7 +106,7 @@ impl Connectivity {
     }
 }
 
-/// Decides when one uplink connects and disconnects.
+/// Decides when one link to the bank connects and disconnects.
 pub(super) struct Schedule<'a> {
     daemon: &'a Daemon,
     connectivity: &'a Connectivity,
@@ -156,7 +158,7 @@ impl<'a> Schedule<'a> {
         drop(tokio::time::timeout(POLL_INTERVAL, self.connectivity.changed.notified()).await);
     }
 
-    /// Waits until the uplink should connect.
+    /// Waits until the link to the bank should connect.
     pub(super) async fn needed(&mut self) {
         while let Some(reading) = self.read().await {
             // `served` stays cleared until a connection completes, so failed attempts are retried.
@@ -180,7 +182,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Waits until an open uplink is idle and should close.
+    /// Waits until the open link to the bank is idle and should close.
     pub(super) async fn idle(&mut self) {
         while let Some(ScheduleInputs { demand, idle_since_ms, sync_requests, .. }) =
             self.read().await
@@ -251,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn metered_uplink_stays_open_only_when_required() {
+    fn metered_bank_link_stays_open_only_when_required() {
         let closed = State { platform: Some((true, false)), ..State::default() };
         assert!(!closed.keeps_link_open());
         // Polling by the page does not count if the platform reports that the wallet is off screen.

@@ -28,9 +28,11 @@ use tokio::task::JoinHandle;
 const SLOTS_MAX: usize = 32;
 const SLOT_DIGITS: usize = 16;
 const INDEX_CACHE_BYTES: u64 = 1 << 20;
-/// Narrows the replication scope to a single author, so the node relays nothing.
+/// Prefix length of the range of authors to replicate, in bits. 64 selects a single author, so the
+/// node relays nothing.
 const SCOPE_BITS: u8 = 64;
-/// The resources below `/v1/` that a delegate key serves.
+/// The resources below `/v1/` that are available for a delegate key (a key that pays from another
+/// person's account).
 const RESOURCES: [&str; 8] =
     ["join", "phone", "balance", "history", "payments", "codes", "recall", "close"];
 

@@ -32,14 +32,14 @@ pub(super) struct Stored {
     pub(super) clock_ahead_ms: i64,
     #[serde(default)]
     clock_setting: Option<Setting>,
-    /// Names of the village boxes to connect to.
+    /// Names of the village hubs (local relays) to connect to.
     pub(super) boxes: Vec<String>,
     page_port: Option<u16>,
     /// The payee that each voucher has been signed over to, by voucher number.
     vouchers: BTreeMap<String, String>,
     #[serde(default)]
     pub(super) data_plan: DataPlan,
-    /// The name of the account's village.
+    /// The name of the village (local replication group) that the bank has assigned to the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) village: Option<String>,
 }
@@ -255,7 +255,8 @@ impl Membership {
         response
     }
 
-    /// Fetches the village assigned to the account, using the query with the smallest response.
+    /// Fetches the village (local replication group) assigned to the account, using the account
+    /// query with the smallest response.
     pub(super) async fn refresh_village(&self) -> Result<(), RelayedProblem> {
         let body = json!({ "about": format!("credits_since={}", u32::MAX) });
         self.request("/v1/account", &body).await.map(drop)

@@ -45,8 +45,8 @@ impl Reading {
     }
 }
 
-/// Snapshot of the system clock when an offset was measured. It is stored with the offset, to
-/// detect a clock change while the daemon was stopped.
+/// Snapshot of the system clock when its offset from the bank's clock was measured. It is stored
+/// with the offset, to detect a clock change while the daemon was stopped.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Setting {
     boot_id: Option<String>,
@@ -63,9 +63,9 @@ impl Setting {
         }
     }
 
-    /// Whether an offset of `ahead_s` still applies. A reboot hides how much time has passed, so
-    /// the offset is then dropped if the clock may have been corrected: an owner can fix a wrong
-    /// clock, but not a wrong offset.
+    /// Returns whether a measured offset of `ahead_s` seconds from the bank's clock still applies.
+    /// A reboot hides how much time has passed, so the offset is then dropped if the clock may have
+    /// been corrected: an owner can fix a wrong clock, but not a wrong offset.
     pub(super) fn still_applies(&self, now: &Self, ahead_s: i64) -> bool {
         let is_unchanged = now.booted_at_s.abs_diff(self.booted_at_s) <= STEP_S_MAX.unsigned_abs();
         if is_unchanged || self.boot_id.is_some() && self.boot_id == now.boot_id {
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn short_sleeps_accumulate_but_drift_is_ignored() {
+    fn short_suspends_accumulate_but_clock_drift_is_ignored() {
         let mut last = Reading { slept_s: 0, booted_at_s: 0 };
         let jumps = [(30, 20), (60, 40), (60, 60), (60, -3_600)]
             .map(|(slept_s, booted_at_s)| last.advance(Reading { slept_s, booted_at_s }));

@@ -1,5 +1,5 @@
-//! Keeps a WebSocket link to the bank or a village box open while it is needed, reconnecting with
-//! backoff.
+//! Keeps a WebSocket link to the bank or a village hub (a local relay) open while it is needed,
+//! reconnecting with backoff.
 
 use super::data_plan::{Connectivity, Schedule};
 use super::{BankClient, Membership};
@@ -27,9 +27,10 @@ pub(super) struct Uplink {
 #[derive(Default)]
 struct LinkStatus {
     is_resting: AtomicBool,
-    /// Set during the first connection after an idle close, until it ends or fails.
+    /// Whether this is the first connection since the link was closed as idle. Cleared when it ends
+    /// or fails.
     is_waking: AtomicBool,
-    /// A connection is being made, or is up.
+    /// Whether a connection is being made or is up.
     is_active: AtomicBool,
 }
 
@@ -93,8 +94,8 @@ async fn run(
         // Use a clone of the receiver, so that the same signal also ends the backoff below.
         let mut interrupt = signal.clone();
         let open = async {
-            // Sync the clock first: if it were days ahead, the first session would close the
-            // offline limit as expired.
+            // Sync the clock first: if it were days ahead, the first sync session would treat the
+            // offline limit as expired and end it.
             if remote == Remote::Bank {
                 membership.sync_clock().await?;
             }

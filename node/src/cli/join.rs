@@ -23,7 +23,7 @@ pub(super) fn join(dir: &Path, link: &str) -> Result<Report, Failure> {
 
 fn parse_link(link: &str) -> Result<(String, Option<Invitation>), Failure> {
     let link = pasted_whole(link);
-    // A secret without its address must not be looked up as a host name.
+    // Reject a bare invitation secret, so that it is not leaked by a DNS lookup as a host name.
     if !link.split('#').next().is_some_and(|address| address.contains(['.', ':'])) {
         return Err(Failure::usage(anyhow!("this is not a link: copy all of it, from https://")));
     }

@@ -150,7 +150,8 @@ mod tests {
     fn truncated_export_is_detected() {
         let all = [&3_u64.to_le_bytes()[..], b"abc", &2_u64.to_le_bytes(), b"de"].concat();
         assert_eq!(split_volumes(&all), Some(vec![&b"abc"[..], b"de"]));
-        // Skip the boundary between two volumes: truncation there is detected as a short HTTP body.
+        // Skip the boundary between two exported files: truncation there is detected as a short
+        // HTTP body.
         for end in (1..all.len()).filter(|end| *end != 11) {
             assert_eq!(split_volumes(&all[..end]), None, "{end}");
         }

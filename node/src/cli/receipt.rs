@@ -62,7 +62,7 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
     }
     let note = match receipt.request.clone() {
         Some(request) if receipt.pays_request => {
-            // Closes the request, so that a second payment of it is returned.
+            // Withdraw the request, so that a second payment of it is returned to its payer.
             let _: Withdrawn = client.post("/v1/requests/withdraw", &Withdraw { request })?;
             ""
         }
@@ -83,7 +83,8 @@ fn summary(receipt: &VerifiedReceipt) -> Result<String, Failure> {
     Ok(format!("{amount}{}, {age} ago", payer.unwrap_or_default()))
 }
 
-/// Durably records a payment, and returns whether it is new. Of concurrent calls, one succeeds.
+/// Durably records a payment, and returns whether it is new. Of concurrent calls for one payment,
+/// only one returns `true`.
 fn record(dir: &Path, payment: &str) -> io::Result<bool> {
     fs::create_dir_all(dir)?;
     match File::create_new(dir.join(payment)) {

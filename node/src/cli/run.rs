@@ -39,8 +39,8 @@ pub(super) struct RunArgs {
     framed_by: Option<String>,
 }
 
-/// Maximum simultaneous peer links of an ordinary device, enough for a market with a few dozen
-/// phones. A village hub uses the engine's maximum.
+/// Maximum simultaneous peer links of an ordinary device, enough for a few dozen nearby phones. A
+/// village hub uses the engine's maximum.
 const LINKS: usize = 64;
 
 pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {

@@ -1,4 +1,5 @@
-//! The `box` command: shows village box status and generates the setup poster for phones.
+//! The `box` command: shows the status of a village hub (a local relay for phones) and generates
+//! its setup poster.
 
 use super::account::parse_bank_origin;
 use anyhow::anyhow;

@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn sessions_are_unique_and_require_adapter() {
+    fn bluetooth_sessions_are_unique_and_require_adapter() {
         let [one, other] = [(); 2].map(|()| Invitation::new(&on()).unwrap().session);
         assert!(one.uuid != other.uuid && one.key != other.key);
         assert_eq!(one.psm, Some(129));

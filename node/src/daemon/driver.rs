@@ -85,7 +85,7 @@ enum Action {
     Event(Event, Option<Vec<u8>>),
 }
 
-/// How often the driver's own limits were reached.
+/// Counters of how often the event loop's own queue limits were reached.
 #[derive(Debug, Default)]
 pub(super) struct Counters {
     pub(super) send_queue: AtomicU64,
@@ -103,7 +103,7 @@ pub(super) struct Driver {
     links: Links,
     pub(super) uplinks: Uplinks,
     pub(super) counters: Arc<Counters>,
-    /// Whether this node is a gateway that filters its peers.
+    /// Whether this node is a gateway that sends each peer only the records that concern it.
     filters: bool,
     clock: Clock,
     gossip: mpsc::Sender<Gossip>,
@@ -369,8 +369,8 @@ impl Driver {
                 let link = Carrier::Libp2p.engine_link_id(link);
                 self.input(Input::Message { link, bytes }).await;
             }
-            // Do not forward gossip: it would bypass a gateway's per-peer filter or leave the
-            // village. Handle it as a direct message instead.
+            // Do not forward gossip: it would bypass a gateway's per-peer filter, or spread records
+            // beyond the local replication group (village). Handle it as a direct message instead.
             libp2p::Event::Gossip { message, bytes, link: Some(link) }
                 if !self.engine.gossips() =>
             {
@@ -495,7 +495,8 @@ impl Driver {
             Output::Persist { number, writes } => {
                 self.requested = number;
                 let batch = (number, self.overlay.add(number, writes));
-                // The thread ends only after reporting a failure, which the loop sees next.
+                // Ignore a send error: the store's writer thread ends only after reporting a
+                // failure, which the event loop sees next.
                 drop(self.batches.send(batch).await);
             }
             Output::Send { link, after, payload } => {
@@ -586,7 +587,8 @@ impl Driver {
         match &event {
             Event::Synced { link, in_sync } => self.links.synced(*link, *in_sync),
             Event::LinkProved { link, author } if !self.uplinks.verify(*link, author) => {
-                // Drop the send queue too: a fake village hub must not learn whom this device pays.
+                // Drop the send queue too: an impostor posing as a village hub must not learn whom
+                // this device pays.
                 self.links.close(*link);
                 self.links.down(*link);
             }

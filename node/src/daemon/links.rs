@@ -9,8 +9,8 @@ use std::collections::{HashMap, HashSet};
 use std::time::SystemTime;
 use tokio::sync::mpsc;
 
-/// Capacity of a peer's send queue: two full rounds of a sync session. A peer that overflows it is
-/// disconnected, and resumes on its next connection.
+/// Capacity of a peer's send queue, in messages: two full exchanges of a sync session. A peer that
+/// overflows it is disconnected, and resumes on its next connection.
 const QUEUE_MAX: usize = 20_000;
 
 /// The transport that carries a link.

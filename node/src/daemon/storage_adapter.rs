@@ -20,8 +20,8 @@ const STATE_SUBJECT: &[u8] = b"state";
 /// A location in the store: subject and key.
 type StoreKey = (Vec<u8>, Vec<u8>);
 
-/// Pending writes under one subject, by key: the batch number and the value (`None` for a
-/// deletion).
+/// Pending writes in one key namespace (subject), by key: the batch number and the value (`None`
+/// for a deletion).
 type Writes = BTreeMap<Vec<u8>, (u64, Option<Vec<u8>>)>;
 
 /// The engine's view of the store: durable data, overlaid with writes that are not yet committed.
@@ -116,8 +116,8 @@ fn encode_write(write: Write) -> (StoreKey, Option<Vec<u8>>) {
     }
 }
 
-/// Opens the engine from its stored summaries. If they are incomplete, or `sound` is false because
-/// the store was repaired, loads and verifies every item instead.
+/// Opens the engine from its stored per-author summaries. If they are incomplete, or `sound` is
+/// false because the store was repaired, loads and verifies every item instead.
 ///
 /// # Errors
 /// Fails if the store cannot be read or the engine cannot be loaded from it.

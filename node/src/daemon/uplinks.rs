@@ -1,4 +1,5 @@
-//! Registry of the WebSocket links that this device opened, to its bank and to village boxes.
+//! Registry of the WebSocket links that this device opened, to its bank and to village hubs (local
+//! relays).
 
 use hundi_engine::LinkId;
 use hundi_ledger::id::AuthorId;
@@ -6,14 +7,14 @@ use hundi_service::village_box::BoxName;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The intended peer of an uplink.
+/// The intended peer of an outgoing WebSocket link.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Remote {
     Bank,
     Box(BoxName),
 }
 
-/// The open uplinks, shared by the dialling tasks and the event loop.
+/// The open outgoing WebSocket links, shared by the dialling tasks and the event loop.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Uplinks(Arc<Mutex<State>>);
 

@@ -9,16 +9,16 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Maximum disk usage, in bytes; the oldest parcels are evicted first. File sizes are rounded up to
-/// whole blocks.
+/// Maximum disk usage, in bytes; the oldest group snapshots (parcels) are evicted first. File sizes
+/// are rounded up to whole blocks.
 const BYTES_MAX: usize = 64 << 20;
 const BLOCK_BYTES: usize = 4_096;
 
-/// File-backed store of group parcels, with an in-memory index.
+/// File-backed store of members' encrypted group snapshots (parcels), with an in-memory index.
 #[derive(Debug)]
 pub(super) struct ParcelStore {
     dir: PathBuf,
-    /// Each stored parcel's label and disk usage in bytes, by group and sender.
+    /// Each stored snapshot's metadata and disk usage in bytes, by group and sender.
     held: BTreeMap<(GroupId, MemberId), (TimestampedLabel, usize)>,
     bytes_max: usize,
 }
@@ -39,7 +39,7 @@ impl ParcelStore {
         files
     }
 
-    /// Deletes expired parcels, then the oldest ones until the size limit is met.
+    /// Deletes expired group snapshots, then the oldest ones until the size limit is met.
     pub(super) fn evict(&mut self, now: u64) {
         let over = self.held.iter().filter(|(_, it)| it.0.is_over(now)).map(|(id, _)| *id);
         over.collect::<Vec<_>>().iter().for_each(|(group, sender)| self.remove(group, sender));
@@ -105,7 +105,7 @@ mod tests {
     use hundi_ledger::sign::SecretKey;
 
     #[test]
-    fn parcels_survive_restart_unless_damaged_or_evicted() {
+    fn group_snapshots_survive_restart_unless_damaged_or_evicted() {
         let dir = tempfile::tempdir().unwrap();
         let key = SecretKey::from_seed(&[1; 32]);
         let sender = Sender { key: key.public(), sealing: SealingKey([2; 32]) };

@@ -1,9 +1,10 @@
-//! Voucher relay on a village box ([`hundi_ledger::voucher`]). Shops upload claims; couriers carry
-//! them to the bank and bring back its responses. Each is a file in a directory beside the store.
-//! Losing it is harmless, because a shop resubmits a claim until it has a response.
+//! Voucher relay on a village hub ([`hundi_ledger::voucher`]). Shops upload claims; travelling
+//! phones (couriers) carry them to the bank and bring back its responses. Each is a file in a
+//! directory beside the store. Losing it is harmless, because a shop resubmits a claim until it has
+//! a response.
 //!
-//! The box ranks the claims for each voucher by arrival. A shop sees the earlier claims at the
-//! till, and phones submit claims in that order, so the bank pays the first shop.
+//! The hub ranks the claims for each voucher by arrival. A shop sees the earlier claims at the
+//! point of sale, and phones submit claims in that order, so the bank pays the first shop.
 
 use crate::home::replace_private;
 use hundi_ledger::id::{AuthorId, NetworkId};
@@ -152,8 +153,8 @@ impl VoucherStore {
         let is_wanted = |(number, whose): &ClaimKey, it: &VoucherRecord| match it.outcome {
             _ if is_presented(number) => true,
             Some(_) => Some(*whose) == payee,
-            // An older courier wallet would reorder competing claims, so it gets them one at a
-            // time.
+            // An older wallet would reorder competing claims on its way to the bank, so it gets
+            // them one at a time.
             None => request.carries && (request.ranked || first_open.get(number) == Some(&it.rank)),
         };
         let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();

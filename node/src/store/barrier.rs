@@ -1,7 +1,7 @@
-//! Durability barrier for sled, used by the device store and the gateway's books. On Linux, sled's
-//! `flush()` does not protect against power loss (it calls `sync_file_range`, upstream issue 1452).
-//! This module therefore fsyncs the `db` file after each flush, fsyncs directories once after
-//! creation and disables background flushing. Never acknowledge a write before
+//! Durability barrier for sled, used by the device store and the gateway's journal. On Linux,
+//! sled's `flush()` does not protect against power loss (it calls `sync_file_range`, upstream issue
+//! 1452). This module therefore fsyncs the `db` file after each flush, fsyncs directories once
+//! after creation and disables background flushing. Never acknowledge a write before
 //! [`DurableSled::wait`] has returned.
 
 use std::fs::{self, File, Permissions};
@@ -16,7 +16,7 @@ use std::time::Duration;
 use rustix::thread::set_current_timer_slack;
 use thiserror::Error;
 
-/// A locked database is retried for two seconds in total.
+/// Number of attempts to open a locked database, which take two seconds in total.
 const LOCK_ATTEMPTS: u32 = 100;
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
 /// Timer slack for sled's threads, in nanoseconds, which delays their idle polling: one hour, or

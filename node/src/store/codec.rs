@@ -56,8 +56,8 @@ pub(super) struct Header {
     /// Sequence number of the segment's first batch.
     pub(super) first_sequence: u64,
     pub(super) key: TagKey,
-    /// IDs of the segments in use when this one was created, ascending. Each must exist unless it
-    /// has since been retired.
+    /// IDs of the segments in use when this one was created, ascending. Each must exist unless
+    /// compaction has since removed it.
     pub(super) older: Vec<u64>,
 }
 

@@ -1,5 +1,5 @@
 //! Compaction: rewrites mostly obsolete segments to bound disk usage after pruning. Live records
-//! are copied to the head segment in ordinary batches. A segment file is deleted only once the
+//! are copied to the newest segment in ordinary batches. A segment file is deleted only once the
 //! batch that retires it is durable. The driver decides when to compact.
 
 use std::ops::Bound;
@@ -31,7 +31,8 @@ pub struct CompactReport {
 pub(super) struct Progress {
     /// Segment ID, offset and sequence number of the next frame to process.
     cursor: Option<(u64, u64, u64)>,
-    /// Whether tombstones have been swept since the last segment was retired.
+    /// Whether obsolete tombstones have been removed from the index since compaction last deleted a
+    /// segment.
     swept: bool,
 }
 

@@ -15,7 +15,7 @@ const META_KEY: &[u8] = b"m";
 const PAGE_PREFIX: u8 = b's';
 const META_VERSION: u8 = 1;
 const TAG_BYTES: usize = 8;
-/// Number of pages handed to the worker thread at once: a few megabytes.
+/// Number of index pages handed to the worker thread at once: a few megabytes.
 const PAGES_PER_CHUNK: usize = 1_024;
 
 /// Index entry: the location of one key's latest record.

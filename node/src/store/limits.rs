@@ -1,7 +1,7 @@
 //! Store limits and their rationale. Relations between them are asserted at compile time.
 
-/// Maximum subject length, in bytes. A subject is an author ID (34) or a bank number (2) plus a tag
-/// byte or two, so 64 leaves headroom.
+/// Maximum length of a subject (a key namespace), in bytes. A subject is an author ID (34) or a
+/// bank number (2) plus a tag byte or two, so 64 leaves headroom.
 pub const SUBJECT_BYTES_MAX: usize = 64;
 /// Maximum key length, in bytes. A key is a kind, a number and a hash (at most 41), so 64 leaves
 /// headroom.

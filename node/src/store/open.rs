@@ -27,7 +27,7 @@ use super::salvage::salvage;
 use super::segment::{Segment, Step, fresh_key, list_segments, segment_path};
 use super::{Store, StoreOptions, Writer};
 
-/// A locked store is retried for one second in total.
+/// Number of attempts to open a locked store, which take one second in total.
 const LOCK_ATTEMPTS: u32 = 50;
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
 

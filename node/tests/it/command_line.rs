@@ -79,7 +79,7 @@ fn pay_refund_and_export_work_end_to_end() {
 }
 
 #[test]
-fn reach_all_accepts_any_peer() {
+fn wildcard_peer_allowlist_accepts_any_peer() {
     let dir = tempfile::tempdir().unwrap();
     let bank = TestBank::new("market");
     let mut first = Device::new(dir.path(), "first", &bank);

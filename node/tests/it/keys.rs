@@ -1,5 +1,6 @@
-//! Private keys never leave their file (invariant I7): they are in neither exports nor the store. A
-//! directory restored without them fails with advice instead of signing from stale state.
+//! Tests that private keys never leave their file (protocol invariant I7): they are in neither
+//! exports nor the store. A directory restored without them fails with advice instead of signing
+//! from stale state.
 
 use crate::device::{Device, TestBank};
 use std::path::{Path, PathBuf};

@@ -33,7 +33,7 @@ fn request(bank: &Issuer, seed: u8) -> (PaymentRequest, String) {
 }
 
 #[test]
-fn bare_code_inherits_only_matching_payee_name() {
+fn request_code_takes_name_only_from_same_payees_link() {
     let bank = Issuer::new("links");
     let ((request, named), (_, other)) = (request(&bank, 1), request(&bank, 2));
     let code = request.to_uri();

@@ -79,7 +79,7 @@ fn writes_persist_across_reopen() {
 }
 
 #[test]
-fn large_subject_is_stored_and_deleted() {
+fn namespace_with_many_keys_is_stored_and_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     let key = |n: u32| (n.wrapping_mul(2_654_435_761)).to_be_bytes();
@@ -98,7 +98,7 @@ fn large_subject_is_stored_and_deleted() {
 }
 
 #[test]
-fn oversized_write_is_rejected_without_poisoning() {
+fn oversized_write_is_rejected_and_store_stays_usable() {
     let dir = tempfile::tempdir().unwrap();
     let (store, _) = open(dir.path());
     let long = |n: usize| vec![1; n];

@@ -178,7 +178,7 @@ fn torn_tail_is_truncated_to_batch_boundary() {
 }
 
 #[test]
-fn truncated_acknowledged_batch_is_corruption() {
+fn truncation_of_acknowledged_batch_is_reported_as_corruption() {
     let dir = tempfile::tempdir().unwrap();
     let (_, path, start) = three_batches(dir.path());
     let whole = fs::read(&path).unwrap();

@@ -8,20 +8,21 @@ use std::collections::BTreeMap;
 /// Amounts that the journal shows as paid for one log entry, in minor units.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Paid {
-    /// Net amount paid from the payer's reserves.
+    /// Net amount paid from the funds reserved for the payer's spending grants.
     pub(crate) reserve: i128,
-    /// Net amount paid from the bank's guarantee, and booked as a claim on the double spender.
+    /// Net amount that the bank paid from its own double-spend guarantee, and booked as a claim on
+    /// the double spender.
     pub(crate) guarantee: i128,
     /// Highest value that `reserve + guarantee` has ever reached.
     pub(crate) peak: i128,
     /// Highest net debit of the first customer account that the entry debited. For a refund this is
-    /// the amount moved; a reversal does not count as a second movement.
+    /// the amount refunded, even if it was later reversed.
     pub(crate) balance: i128,
     /// The first customer that the entry debited, and that customer's current net debit.
     out: Option<(u64, i128)>,
     /// Whether the first payment was provisional, that is, credited to a pending account.
     pub(crate) provisional: bool,
-    /// Event step of the first payment.
+    /// Position of the first payment in the run's event order.
     pub(crate) step: u64,
     /// Bank clock at the first payment, in seconds.
     pub(crate) clock_s: u32,
@@ -33,7 +34,8 @@ impl Paid {
     }
 }
 
-/// Money released from a grant's reserve, as opposed to paid for a log entry.
+/// Unspent money released from the funds reserved for a spending grant, as opposed to paid for a
+/// log entry.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Release {
     pub(crate) author: Author,
@@ -156,7 +158,8 @@ impl Books {
         self.paid.get(entry).copied().unwrap_or_default()
     }
 
-    /// Returns the total released from a grant's reserve before the event step `before`.
+    /// Returns the total released from a grant's reserved funds before position `before` in the
+    /// run's event order.
     pub(crate) fn released(&self, author: Author, serial: u16, before: u64) -> i128 {
         let of = self.releases.iter();
         let of = of.filter(|one| (one.author, one.serial) == (author, serial) && one.step < before);

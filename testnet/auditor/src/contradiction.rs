@@ -16,15 +16,15 @@ pub fn contradict(one: &SignedHeader, other: &SignedHeader) -> bool {
         return a.id != b.id;
     }
     let same_serial = first.serial == second.serial;
-    // Rule 2: the grant serial decreases.
+    // Rule 2: the later entry uses a grant with a lower serial number.
     if first.serial > second.serial {
         return true;
     }
-    // Rule 3: the spending intervals under one grant overlap.
+    // Rule 3: the two entries spend overlapping ranges of one grant's running total.
     if same_serial && first.spent_total > second.start() {
         return true;
     }
-    // Rule 4: a grant is used after it was closed.
+    // Rule 4: a grant is used after the author signed an entry that closes it.
     if same_serial && first.kind == CLOSE {
         return true;
     }
@@ -39,11 +39,11 @@ pub fn contradict(one: &SignedHeader, other: &SignedHeader) -> bool {
     second.start() != if same_serial { first.spent_total } else { 0 }
 }
 
-/// Returns a pair of contradicting headers, if there is one.
+/// Returns a pair of contradicting entry headers, if there is one.
 ///
 /// Comparing neighbours in sequence order is enough. If no neighbours contradict each other, then
-/// serials ascend, totals ascend within a serial and a close ends its serial, so no other pair can
-/// contradict.
+/// grant serial numbers ascend, totals ascend within a grant, and no entry follows the one that
+/// closes its grant. So no other pair can contradict.
 pub fn find<'a>(
     headers: impl IntoIterator<Item = &'a SignedHeader>,
 ) -> Option<[&'a SignedHeader; 2]> {

@@ -14,45 +14,48 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of certificates retained per bank.
 const CERTIFICATES_MAX: usize = 16;
-/// Maximum number of grants retained per author, excluding the enrolment grant (serial 0).
+/// Maximum number of spending grants retained per author. The grant with serial number 0, which
+/// only enrols the author, does not count.
 const GRANTS_MAX: usize = 64;
-/// Size of the carry window: how many sequence numbers of each entry class are replicated.
+/// Number of sequence numbers that relays replicate of each of an author's two logs (money and
+/// documents).
 const WINDOW: u32 = 64;
 
-/// The replicated core set computed from a set of items.
+/// The records on which all replicas must converge (the core set), computed from a set of items.
 pub(crate) struct Core {
-    /// Digest of all bank and author elements.
+    /// Digest over the state hashes of all banks and authors.
     pub(crate) digest: [u8; 32],
-    /// Set element (state hash) of each bank, by bank number.
+    /// Hash of each bank's replicated records, by bank number.
     pub(crate) banks: BTreeMap<u16, [u8; 32]>,
-    /// Set element (state hash) of each author.
+    /// Hash of each author's replicated records.
     pub(crate) authors: BTreeMap<Author, [u8; 32]>,
-    /// Authors with a valid grant, each with the window of entries that relays carry.
+    /// Authors with a valid grant, each with the range of its log entries that relays forward.
     pub(crate) certified: BTreeMap<Author, CarryWindow>,
     /// Authors with a valid grant and a double-spend proof against them.
     pub(crate) proven: BTreeSet<Author>,
-    /// Number of log entries in the core set.
+    /// Number of log entries among the replicated records.
     pub(crate) entries: u64,
 }
 
-/// The records that determine which of an author's entries relays carry. Other entries stay with
-/// their payees.
+/// The records that determine which of an author's log entries relays store and forward. Only
+/// payees store the other entries.
 #[derive(Default)]
 pub(crate) struct CarryWindow {
-    /// Serials of the grants that are neither revoked nor expired.
+    /// Serial numbers of the spending grants that are neither revoked nor expired.
     serials: BTreeSet<u16>,
     carry_to: u32,
     checkpoint: Option<Checkpoint>,
 }
 
 impl CarryWindow {
-    /// Returns whether relays carry an entry with this header, or did until the bank decided it.
+    /// Returns whether relays forward a log entry with this header, or did until the bank decided
+    /// its outcome.
     pub(crate) fn covers(&self, header: &Header) -> bool {
         let last = if header.is_document() { WINDOW - 1 } else { self.carry_to };
         self.serials.contains(&header.serial) && header.sequence <= last
     }
 
-    /// Returns whether the stored checkpoint shows that the bank has decided this entry.
+    /// Returns whether the stored bank checkpoint shows that this log entry already has an outcome.
     pub(crate) fn is_decided(&self, one: &SignedHeader) -> bool {
         let sequence = one.header.sequence;
         !one.header.is_document()
@@ -66,7 +69,8 @@ impl CarryWindow {
     }
 }
 
-/// A record's rank: (certificate, checkpoint number or epoch, id).
+/// Sort key that selects the newest bank record: (certificate number, checkpoint or bulletin
+/// number, id).
 type Version = (u16, u32, [u8; 32]);
 /// The highest-ranked record seen so far, with its rank. The record id breaks ties.
 type Kept<'a, Rank, T> = Option<(Rank, &'a T)>;
@@ -82,7 +86,8 @@ fn keep<'a, Rank: Ord, T>(held: &mut Kept<'a, Rank, T>, rank: Rank, record: &'a 
 struct AuthorRecords<'a> {
     grants: BTreeMap<u16, Kept<'a, [u8; 32], Grant>>,
     checkpoint: Kept<'a, Version, Checkpoint>,
-    /// The rank is reversed because the freeze with the lowest epoch is retained.
+    /// The author's earliest freeze. The sort key is reversed so that the lowest epoch (bulletin
+    /// number) wins.
     freeze: Kept<'a, std::cmp::Reverse<(u32, [u8; 32])>, Freeze>,
     proven: bool,
     entries: Vec<&'a Entry>,
@@ -134,8 +139,8 @@ impl<'a> Banks<'a> {
         held.is_some_and(|(id, _)| known.verifies_under(number, id))
     }
 
-    /// Returns whether a record signed under `certificate` at `epoch` is effective, that is, not
-    /// revoked by a later certificate. See "Who may sign" in the specification.
+    /// Returns whether a record signed under `certificate` at `epoch` (a bulletin number) has not
+    /// been revoked by a later certificate. See "Who may sign" in the specification.
     fn is_effective(&self, bank: u16, certificate: u16, epoch: u32) -> bool {
         let later = self.certificates.get(&bank).into_iter().flatten();
         let mut bounds = later
@@ -185,7 +190,8 @@ impl<'a> AuthorRecords<'a> {
         }
     }
 
-    /// Drops the lowest-numbered spending grants beyond `GRANTS_MAX`. Serial 0 is always retained.
+    /// Drops the lowest-numbered spending grants beyond `GRANTS_MAX`. The enrolment grant (serial
+    /// number 0) is always retained.
     fn trim(&mut self) {
         let enrolled = usize::from(self.grants.contains_key(&0));
         while self.grants.len() > GRANTS_MAX + enrolled {
@@ -224,7 +230,8 @@ impl<'a> AuthorRecords<'a> {
         carried.chain(self.checkpoint(banks).map(|one| one.carry_to)).max().unwrap_or(0)
     }
 
-    /// Returns the author's entries in the core set, as sorted (is document, sequence number, id).
+    /// Returns the author's log entries that all replicas must hold, as sorted (is document,
+    /// sequence number, id).
     fn core_entries(&self, banks: &Banks<'_>) -> BTreeSet<(bool, u32, [u8; 32])> {
         if self.proven {
             return BTreeSet::new();
@@ -273,7 +280,8 @@ impl<'a> AuthorRecords<'a> {
     }
 }
 
-/// Computes the core set of a replica that holds `items`.
+/// Computes the records on which all replicas converge (the core set), for a replica that holds
+/// `items`.
 pub(crate) fn join(known: &DecodedFacts<'_>, items: &[ItemNumber]) -> Core {
     let network = &known.network.id;
     let banks = Banks::of(known, items);

@@ -90,9 +90,10 @@ pub struct Facts {
 pub struct Signing {
     /// The signed item.
     pub item: ItemNumber,
-    /// Event step at which the item was signed.
+    /// Position of the signing in the run's event order.
     pub step: u64,
-    /// Event step at which the item was persisted, or `None` if it never was.
+    /// Position in the run's event order at which the item was persisted, or `None` if it never
+    /// was.
     pub durable: Option<u64>,
 }
 
@@ -101,17 +102,18 @@ pub struct Signing {
 pub struct Departure {
     /// The transmitted item.
     pub item: ItemNumber,
-    /// Event step of the transmission.
+    /// Position of the transmission in the run's event order.
     pub step: u64,
 }
 
-/// The point from which a key must not sign, or from which its receipts can no longer waive
-/// payments.
+/// The point in a run from which a key must not sign, or from which the bank ignores its refusals
+/// of payments.
 #[derive(Clone, Debug)]
 pub struct Stop {
-    /// The stopped author.
+    /// The author whose key is no longer trusted.
     pub author: Author,
-    /// Event step at which the device saw an unknown entry of its own, or the bank stopped the key.
+    /// Position in the run's event order at which the device received an unknown entry under its
+    /// own key, or the bank blocked the key.
     pub step: u64,
 }
 
@@ -152,9 +154,11 @@ pub struct BankFacts {
     pub balances: Vec<Posting>,
     /// The customer that owns each author key.
     pub holders: Vec<Holder>,
-    /// Pairs of linked customers, which the loss rule treats as related parties.
+    /// Pairs of customers that the bank knows to be related. If one double-spends, the other is
+    /// paid last.
     pub links: Vec<[u64; 2]>,
-    /// The bank's random draws of guarantee payout order.
+    /// The bank's lotteries for the order in which payees of a double spend are paid from its
+    /// guarantee.
     pub draws: Vec<Draw>,
     /// Keys that were reported lost or that the bank decided to freeze.
     pub silenced: Vec<Stop>,
@@ -165,7 +169,8 @@ pub struct BankFacts {
 pub struct Arrival {
     /// The item that arrived.
     pub item: ItemNumber,
-    /// Event step of the arrival. Items committed in one database transaction may share a step.
+    /// Position of the arrival in the run's event order. Items committed in one database
+    /// transaction may share a position.
     pub step: u64,
     /// Simulated time of the arrival, in milliseconds.
     pub at_ms: u64,
@@ -182,10 +187,11 @@ pub struct Answer {
     pub entry: [u8; 32],
     /// The bank's clock when it answered, in seconds.
     pub clock_s: u32,
-    /// Outcome code from the specification's "Checkpoint" section, or `None` if undecided.
+    /// Outcome code from the specification's "Checkpoint" section, or `None` if the entry is still
+    /// pending.
     pub outcome: Option<u8>,
-    /// Settled amount, in minor units. For a refund that spends no grant, either 0 or the amount
-    /// moved.
+    /// Settled amount, in minor units. For a refund paid from the account balance instead of a
+    /// spending grant, either 0 or the amount refunded.
     pub amount: u64,
     /// Whether the outcome is final.
     pub last: bool,
@@ -223,12 +229,12 @@ pub struct Posting {
 /// A double-entry transaction in a bank's journal.
 #[derive(Clone, Debug)]
 pub struct Transaction {
-    /// Event step of the transaction.
+    /// Position of the transaction in the run's event order.
     pub step: u64,
     /// The bank's clock at the transaction, in seconds.
     pub clock_s: u32,
-    /// Id of the log entry that is paid or reversed. `None` when a reserve is funded or released,
-    /// even if a close entry caused the release.
+    /// Id of the log entry that is paid or reversed. `None` when funds are reserved for a grant or
+    /// released, even if an entry that closes the grant caused the release.
     pub entry: Option<[u8; 32]>,
     /// The transaction's credits and debits.
     pub postings: Vec<Posting>,
@@ -243,15 +249,15 @@ pub struct Holder {
     pub customer: u64,
 }
 
-/// A bank's random draw of the order in which a double spender's payees are paid from the
+/// A bank's lottery for the order in which a double spender's payees are paid from the bank's
 /// guarantee.
 #[derive(Clone, Debug)]
 pub struct Draw {
     /// The author that double-spent.
     pub author: Author,
-    /// The bank's clock at the draw, in seconds.
+    /// The bank's clock at the time of the payout lottery, in seconds.
     pub clock_s: u32,
-    /// Event step of the draw.
+    /// Position of the payout lottery in the run's event order.
     pub step: u64,
 }
 
@@ -274,11 +280,12 @@ pub struct NodeFacts {
     pub honest: bool,
     /// Id of the node's connected component. Nodes with the same id can reach each other.
     pub component: u32,
-    /// The node's replicated core set and double-spend proofs, or `None` if they were not recorded.
+    /// The records that the node replicates, including double-spend proofs, or `None` if they were
+    /// not recorded.
     pub core: Option<Vec<ItemNumber>>,
     /// Other items that the node holds, or has verified and could still check for contradictions.
     pub cache: Vec<ItemNumber>,
-    /// The digest that the node reports for its core set.
+    /// The digest that the node reports for its replicated records.
     pub digest: Option<[u8; 32]>,
     /// The range of authors that the node replicates, or `None` for all authors.
     pub scope: Option<Range>,
@@ -289,16 +296,18 @@ pub struct NodeFacts {
 /// A node's resource counters, to be checked against the specification's limits.
 #[derive(Clone, Debug, Default)]
 pub struct Counters {
-    /// Number of log entries in the node's core set.
+    /// Number of log entries among the node's replicated records.
     pub core_entries: u64,
-    /// Current and maximum number of cached items.
+    /// Current and maximum number of items in the node's best-effort cache of records outside the
+    /// replicated set.
     pub cache_items: [u64; 2],
     /// Highest number of receipts stored for one signer.
     pub receipts_of_one: u64,
-    /// Most signatures verified in one sync session for one author's admissible entries.
+    /// Highest number of signatures verified in one sync session for log entries of one author that
+    /// qualify for replication.
     pub verified_admitted: u64,
-    /// Most signatures verified in one sync session for one author's inadmissible or contradicting
-    /// entries.
+    /// Highest number of signatures verified in one sync session for log entries of one author that
+    /// contradict others or do not qualify for replication.
     pub verified_refused: u64,
     /// Most signatures verified in one sync session for all authors without a valid grant.
     pub verified_uncertified: u64,

@@ -16,7 +16,8 @@ pub fn body_hash(network: &[u8; 32], body: &[u8]) -> [u8; 32] {
     hash("hundi v1 entry body", network, &[body])
 }
 
-/// Computes a bulletin's freeze digest from freeze ids in any order.
+/// Computes the digest of all freezes that a bank publishes in its bulletin, from freeze ids in any
+/// order.
 pub fn freezes_digest(network: &[u8; 32], ids: &[[u8; 32]]) -> [u8; 32] {
     let mut ids = ids.to_vec();
     ids.sort_unstable();

@@ -24,12 +24,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The outcome that the specification requires for a log entry when the bank decides it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Expectation {
-    /// The entry must be paid in full from the reserve.
+    /// The entry must be paid in full from the payer's reserved funds.
     Paid,
     /// The entry must never be paid, for the given reason.
     Unpaid(&'static str),
-    /// The entry must wait for the claim deadline, for example because the remaining reserve is too
-    /// small.
+    /// The entry must not be paid before the deadline for claims, for example because too little of
+    /// the payer's reserved funds remains.
     Contested,
     /// The specification allows the bank to pay or not.
     Unspecified,
@@ -68,8 +68,8 @@ impl Decision<'_> {
     /// Returns the highest amount that the journal has ever shown as paid for this entry.
     pub(crate) fn moved(&self, books: &Books) -> i128 {
         let paid = books.paid(&self.entry.id);
-        // Only a refund pays from an account balance. For other entries, such a debit reverses the
-        // payment.
+        // Only a refund is paid from an account balance. For other entries, a debit of a customer
+        // account is a reversal.
         paid.peak + self.refund_from_balance().map_or(0, |_| paid.balance)
     }
 }
@@ -77,9 +77,11 @@ impl Decision<'_> {
 /// A double spend under one grant.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Case {
-    /// Lowest interval start among the contradicting headers. Spending below it is undisputed.
+    /// Lowest running total at which one of the contradicting entries starts. Spending below it is
+    /// undisputed.
     pub(crate) lowest: u64,
-    /// Event step at which the bank first held contradicting headers under this grant.
+    /// Position in the run's event order at which the bank first held contradicting entry headers
+    /// under this grant.
     pub(crate) since: u64,
 }
 
@@ -92,18 +94,21 @@ pub(crate) struct Detection {
 
 /// The result of replaying a bank's arrivals: expected outcomes, receipts and double spends.
 pub(crate) struct Intake<'a> {
-    /// Grants that the bank signed, by author and serial.
+    /// Spending grants that the bank signed, by author and serial number.
     pub(crate) grants: BTreeMap<(Author, u16), &'a Grant>,
     /// Expected decisions, by entry id.
     pub(crate) decisions: BTreeMap<[u8; 32], Decision<'a>>,
     /// Entry ids in the order of their decisions.
     pub(crate) order: Vec<[u8; 32]>,
     pub(crate) receipts: Receipts,
-    /// Double spends in money logs, by author and grant serial, as known at the end of the run.
+    /// Double spends of money (not conflicting documents), by author and grant serial number, as
+    /// known at the end of the run.
     pub(crate) cases: BTreeMap<(Author, u16), Case>,
-    /// Authors with contradicting headers in any entry class, and when the bank first held them.
+    /// Authors with contradicting headers in their money or document log, and when the bank first
+    /// held them.
     pub(crate) contradicted: BTreeMap<Author, Detection>,
-    /// Arrival step and final spending total of each grant's first close entry.
+    /// For each grant, the first log entry that closes it: its arrival position in the run's event
+    /// order, and the final total spent.
     pub(crate) closes: BTreeMap<(Author, u16), (u64, u64)>,
 }
 
@@ -134,15 +139,16 @@ impl<'a> Intake<'a> {
         replay.intake
     }
 
-    /// Returns whether an entry spends beyond the point at which double spending starts under its
-    /// grant.
+    /// Returns whether an entry's running total exceeds the total at which double spending under
+    /// its grant starts.
     pub(crate) fn is_above(&self, entry: &Entry) -> bool {
         let case = self.cases.get(&(entry.header.author, entry.header.serial));
         case.is_some_and(|case| entry.header.spent_total > case.lowest)
     }
 
-    /// Returns a double spender's grants whose reserves stay locked for its payees: the non-bearer
-    /// grants that were still in their claim period at detection.
+    /// Returns a double spender's grants whose reserved funds stay locked for its payees: those
+    /// whose claim deadline had not passed when the double spend was detected. Bearer grants, which
+    /// pay only the first claim, are excluded.
     pub(crate) fn locked_grants(&self, author: Author) -> impl Iterator<Item = &'a Grant> + '_ {
         let found = self.contradicted.get(&author);
         let grants = self.grants.range((author, 1)..=(author, u16::MAX)).map(|(_, grant)| *grant);
@@ -151,14 +157,15 @@ impl<'a> Intake<'a> {
         })
     }
 
-    /// Returns whether the bank held contradicting headers under this grant before the step
-    /// `before`.
+    /// Returns whether the bank held contradicting headers under this grant before position
+    /// `before` in the run's event order.
     pub(crate) fn contested(&self, author: Author, serial: u16, before: u64) -> bool {
         self.cases.get(&(author, serial)).is_some_and(|case| case.since < before)
     }
 }
 
-/// Returns a bank's grants by author and serial. [`crate::rules::bank_records`] reports duplicates.
+/// Returns a bank's spending grants by author and serial number. [`crate::rules::bank_records`]
+/// reports duplicates.
 fn grants<'a>(known: &'a DecodedFacts<'_>, bank: &BankFacts) -> BTreeMap<(Author, u16), &'a Grant> {
     let signed =
         bank.signed.iter().filter_map(|number| match &known.verified_item(*number)?.record {
@@ -196,8 +203,8 @@ impl Log {
     }
 }
 
-/// The spending interval of a decided entry, with the amount finally (not provisionally) paid for
-/// it.
+/// The range of a grant's running total that a processed log entry spends, with the amount finally
+/// (not provisionally) paid for it.
 struct DecidedInterval {
     end: u64,
     amount: u64,
@@ -341,7 +348,8 @@ impl<'a> Replay<'a, '_, '_> {
         }
         let is_found = self.intake.contradicted.contains_key(&grant.author);
         if is_found && grant.flags == 0 && are_related(self.bank, grant.author, payee) {
-            // A double spender's own and linked customers wait until all other payees are paid.
+            // Payees that are the double spender itself, or related customers, wait until all other
+            // payees are paid.
             return Expectation::Contested;
         }
         if decision.arrival.clock_s == grant.claim_until || !self.within_terms(grant, header) {
@@ -360,8 +368,9 @@ impl<'a> Replay<'a, '_, '_> {
         }
     }
 
-    /// Returns whether the grant is fully funded and has no policy, and the entry is within its
-    /// terms. Otherwise the specification does not say whether the bank must pay.
+    /// Returns whether the grant is fully funded and has no payee or category restrictions, and the
+    /// entry is within its terms. Otherwise the specification does not say whether the bank must
+    /// pay.
     fn within_terms(&self, grant: &Grant, header: &crate::records::Header) -> bool {
         let funded = self.books.grants.get(&(grant.author, grant.serial));
         header.spent_total <= grant.limit
@@ -371,8 +380,8 @@ impl<'a> Replay<'a, '_, '_> {
             && funded.is_some_and(|books| books.funded >= i128::from(grant.limit))
     }
 
-    /// Applies steps 1 and 2 of the loss rule: pay undisputed spending, then whatever fits the
-    /// reserve.
+    /// Applies the first two steps of the specification's rule for double-spend losses: pay
+    /// undisputed spending, then whatever the payer's remaining reserved funds cover.
     fn out_of_reserve(&self, decision: &Decision<'_>, grant: &Grant) -> Expectation {
         let (header, key) = (&decision.entry.header, (grant.author, grant.serial));
         let Some(case) = self.intake.cases.get(&key) else { return Expectation::Paid };
@@ -381,8 +390,8 @@ impl<'a> Replay<'a, '_, '_> {
         }
         let contradicts =
             self.logs.get(&grant.author).is_some_and(|log| log.contradicts(&decision.entry.id));
-        // A returned payment funds waiting ones later, so arrival order no longer predicts who is
-        // paid.
+        // Money from a reversed payment later goes to waiting payees, so arrival order no longer
+        // predicts who is paid.
         let came_back = self.books.grants.get(&key).is_some_and(|books| books.has_returns);
         if grant.flags == 1 || !contradicts || came_back || self.waited.contains(&key) {
             return Expectation::Unspecified;
@@ -395,9 +404,9 @@ impl<'a> Replay<'a, '_, '_> {
         }
     }
 
-    /// Returns lower and upper bounds on the reserve that remains after setting aside the spending
-    /// below `lowest`. The lower bound keeps unpaid decided entries set aside; the upper bound
-    /// frees them.
+    /// Returns lower and upper bounds on a grant's reserved funds after setting aside the
+    /// undisputed spending below `lowest`. The lower bound also sets aside money for entries that
+    /// were processed but not paid; the upper bound does not.
     fn reserve_bounds(&self, grant: &Grant, lowest: u64, step: u64) -> [i128; 2] {
         let key = (grant.author, grant.serial);
         let released = self.books.released(grant.author, grant.serial, step);

@@ -44,13 +44,13 @@ impl Author {
 pub enum Record {
     /// A bank's authorisation of an online key (tag 1).
     Certificate(Certificate),
-    /// An enrolment or spending grant (tag 2).
+    /// A bank's enrolment of an author, or its authorisation to spend offline (tag 2).
     Grant(Grant),
     /// A bank's statement of an author's payment outcomes (tag 3).
     Checkpoint(Checkpoint),
     /// A bank's order to refuse an author's payments (tag 4).
     Freeze(Freeze),
-    /// A bank's signed time and freeze digest (tag 5).
+    /// A bank's signed time and digest of all its freezes (tag 5).
     Bulletin(Bulletin),
     /// A double-spend proof (tag 6).
     Proof(Proof),

@@ -16,12 +16,13 @@ use std::fmt;
 /// An invariant that the auditor checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Invariant {
-    /// I1: the same items yield the same core set, and connected nodes in an idle network agree on
-    /// it.
+    /// I1: the same items yield the same set of replicated records, and connected nodes in an idle
+    /// network agree on it.
     Convergence,
     /// I2: a payment that an honest payee accepts from an honest payer is settled.
     NoHonestLoss,
-    /// I3: no grant pays more than its limit plus the guarantee.
+    /// I3: no spending grant pays more than its limit plus the bank's guarantee to payees of a
+    /// double spend.
     Solvency,
     /// I4: every transaction balances, and reported balances match the postings.
     Conservation,
@@ -34,8 +35,8 @@ pub enum Invariant {
     NoFraming,
     /// I8: no node stores or verifies more than the protocol's limits allow.
     Bounded,
-    /// Payees are paid from the right funds in the right order, and reserves are not released
-    /// early.
+    /// A double spender's payees are paid from the right funds in the right order, and reserved
+    /// funds are not released early.
     LossRule,
     /// A bank's records verify, never conflict with each other, and match its journal.
     BankRecords,

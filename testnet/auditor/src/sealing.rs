@@ -80,7 +80,8 @@ impl Plaintext {
 pub enum Closed {
     /// The body is too short for its entry kind.
     Malformed,
-    /// The body is not addressed to this payee: its view tag is absent or does not match.
+    /// The body is not addressed to this payee: its view tag (a short hint of the recipient) is
+    /// absent or does not match.
     NotForReader,
     /// The key commitment check failed, so the content key is wrong.
     Commitment,

@@ -17,7 +17,7 @@ pub enum Unverified {
     /// The certificate lacks the role that this record kind requires.
     #[error("role")]
     Role,
-    /// A bulletin's time is later than its epoch allows.
+    /// A bank bulletin's time is later than its sequence number (epoch) allows.
     #[error("time")]
     Time,
     /// A signature is invalid.

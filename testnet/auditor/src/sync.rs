@@ -26,7 +26,7 @@ pub fn sum(elements: &[[u8; 32]]) -> Vec<u8> {
     lanes.iter().flat_map(|lane| lane.to_le_bytes()).collect()
 }
 
-/// Computes the digest of a replica's core set from the [`sum`] of its elements.
+/// Computes the digest of a node's replicated records from the [`sum`] of their hashes.
 pub fn digest(network: &[u8; 32], sum: &[u8]) -> [u8; 32] {
     hash("hundi v1 accumulator digest", network, &[sum])
 }
@@ -45,9 +45,9 @@ pub enum Purpose {
     Initiator,
     /// The key for the responder's fingerprints.
     Responder,
-    /// The key for author tags, the short ids of authors and banks.
+    /// The key for the short ids that identify authors and banks within a session.
     ShortId,
-    /// The key for tags of record ids and set elements.
+    /// The key for the short hashes (tags) of record ids and of an author's or bank's state.
     Tag,
 }
 
@@ -66,18 +66,18 @@ pub fn keyed<const N: usize>(handshake_hash: &[u8; 32], purpose: Purpose, bytes:
     first
 }
 
-/// Computes the session's 64-bit tag of a record id or set element.
+/// Computes a 64-bit, session-keyed hash (tag) of a record id or state hash.
 pub fn wide_tag(handshake_hash: &[u8; 32], of: &[u8; 32]) -> u64 {
     u64::from_le_bytes(keyed(handshake_hash, Purpose::Tag, of))
 }
 
-/// Computes the session's 32-bit tag of a hash: bytes 4 to 7 of its [`wide_tag`].
+/// Computes a 32-bit, session-keyed hash (tag): bytes 4 to 7 of [`wide_tag`].
 pub fn tag(handshake_hash: &[u8; 32], of: &[u8; 32]) -> u32 {
     let [_, _, _, _, tag @ ..] = keyed::<8>(handshake_hash, Purpose::Tag, of);
     u32::from_le_bytes(tag)
 }
 
-/// Computes the session's 16-bit tag of a list of record ids.
+/// Computes a 16-bit, session-keyed hash (tag) of a list of record ids.
 pub fn short_tag(handshake_hash: &[u8; 32], ids: &[[u8; 32]]) -> u16 {
     u16::from_le_bytes(keyed(handshake_hash, Purpose::Tag, ids.as_flattened()))
 }
@@ -87,8 +87,7 @@ pub fn author_tag(handshake_hash: &[u8; 32], subject: &[u8]) -> u64 {
     1 + u64::from_le_bytes(keyed(handshake_hash, Purpose::ShortId, subject)) % (P - 1)
 }
 
-/// Returns the (author tag, state tag) pair that represents an author or bank in reconciliation
-/// symbols.
+/// Returns the (short id, state hash) pair that represents an author or bank in set reconciliation.
 pub fn pair(handshake_hash: &[u8; 32], subject: &[u8], element: &[u8; 32]) -> Pair {
     (author_tag(handshake_hash, subject), tag(handshake_hash, element).max(1))
 }
@@ -97,9 +96,10 @@ pub fn pair(handshake_hash: &[u8; 32], subject: &[u8], element: &[u8; 32]) -> Pa
 const LIST_MAX: usize = 2048;
 /// Maximum size of a non-item sync message, in bytes, excluding its tag.
 const MESSAGE_BYTES_MAX: usize = 61_440;
-/// Maximum number of elements listed for one range.
+/// Maximum number of authors that a sync message lists for one range.
 const ELEMENTS_MAX: u8 = 64;
-/// Maximum number of the sender's own author positions that accompany a sketch.
+/// Maximum number of the sender's own authors that it names alongside a sketch (an estimator of the
+/// set difference).
 const OWN_MAX: usize = 4;
 
 /// A decoded sync session message.
@@ -125,16 +125,16 @@ pub enum Message {
     Equal([u8; 2]),
 }
 
-/// A range of author positions that share a bit prefix.
+/// A range of authors whose positions (keyed hashes of their ids) share a bit prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Range {
     /// Length of the shared prefix, in bits.
     pub bits: u8,
-    /// The lowest position in the range.
+    /// The lowest author position (keyed hash) in the range.
     pub first: u64,
 }
 
-/// The set that a stream of reconciliation symbols encodes.
+/// The set of records that a stream of set-reconciliation symbols encodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stream {
     /// The set of bank records, freezes and double-spend proofs.
@@ -148,16 +148,16 @@ pub enum Stream {
 pub struct Sketch {
     /// The sketch's one-byte cells, level by level.
     pub cells: Vec<u8>,
-    /// The top 16 bits of the positions of the sender's own authors.
+    /// The top 16 bits of the position (keyed hash) of each of the sender's own authors.
     pub own: Vec<u16>,
 }
 
-/// The description of one range in a `ranges` message.
+/// The summary of one range of authors in a `ranges` sync message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// The sums of the range's 16 subranges.
+    /// The sum of the state hashes in each of the range's 16 subranges.
     Children(Vec<u64>),
-    /// The (author tag, state tag) pair of every author in the range.
+    /// The (short id, state hash) pair of every author in the range.
     Elements(Vec<Pair>),
 }
 
@@ -239,7 +239,7 @@ impl Message {
 }
 
 impl Range {
-    /// Returns whether an author position lies in the range.
+    /// Returns whether an author's position (the keyed hash of its id) lies in the range.
     pub fn contains(&self, position: u64) -> bool {
         self.bits == 0 || (position ^ self.first) >> (64 - u32::from(self.bits)) == 0
     }

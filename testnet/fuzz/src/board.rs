@@ -1,5 +1,5 @@
-//! Fuzz target for the group message board, which accepts requests from anybody on a village hub's
-//! Wi-Fi.
+//! Fuzz target for the store-and-forward server (message board) through which group members sync.
+//! It accepts requests from anybody on a village hub's Wi-Fi.
 
 use hundi_engine::board::{Board, InMemory, Label, Parcel, Question, Sender, covers};
 use hundi_ledger::codec::encode;

@@ -290,8 +290,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     vec![whole, crashed]
 }
 
-/// Returns seed inputs in which a link receives a request for grants, a gateway's key proof or a
-/// truncated name card.
+/// Returns seed inputs in which a device receives a request for grants, a gateway's proof of its
+/// key, or a truncated record of a customer's verified name.
 pub(crate) fn message_seeds() -> Vec<Vec<u8>> {
     let author = world::world().payer;
     let watch = List::<_, 1>::new(vec![(author, Some(1_u16))]).unwrap_or_default();

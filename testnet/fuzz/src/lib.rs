@@ -91,8 +91,8 @@ mod tests {
         }
     }
 
-    /// Every sync message type must be accepted for some input, including a *more* message with a
-    /// sketch.
+    /// The corpus must get every type of sync message accepted at least once, including a `more`
+    /// message that carries a set-difference sketch.
     #[test]
     fn session_corpus_covers_every_message_type() {
         let mut reached = session_pair::MessageCounts::new();
@@ -107,10 +107,10 @@ mod tests {
         }
     }
 
-    /// The fuzzer's dictionary must list these author tags, because random mutation does not find
-    /// them.
+    /// The fuzzer's dictionary must list the author ids that are edge cases for set reconciliation,
+    /// because random mutation does not find them.
     #[test]
-    fn session_dictionary_contains_extreme_tags() {
+    fn session_fuzz_dictionary_contains_edge_case_author_ids() {
         let dictionary = include_str!("../session.dict");
         for tag in symbols::EXTREME_TAGS {
             let bytes = tag.to_le_bytes();

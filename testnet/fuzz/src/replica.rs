@@ -127,7 +127,8 @@ pub(crate) fn replica(bytes: &[u8]) {
     }
 }
 
-/// Adds an item that a replica created itself, such as a double-spend proof, to the pool.
+/// Adds an item that a replica created itself, such as a double-spend proof, to the pool of items
+/// to deliver.
 fn add_to_pool(
     pool: &mut BTreeMap<Vec<u8>, VerifiedItem>,
     bytes: Vec<u8>,

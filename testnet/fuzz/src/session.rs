@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 /// Maximum number of messages taken from one input.
 const MESSAGES_MAX: usize = 128;
 
-/// Flag in the input's first byte that selects the two-replica mode.
+/// Flag in the input's first byte that selects syncing two replicas, instead of feeding arbitrary
+/// messages to one session.
 pub(crate) const PAIR_MODE: u8 = 0x40;
 /// Maximum memory use of a sync session.
 const MEMORY_BYTES_MAX: usize = 1 << 20;

@@ -25,14 +25,16 @@ const CHANGES_MAX: usize = 64;
 /// Size of the input's header, which encodes the `Plan`.
 const HEADER_BYTES: usize = 18;
 
-/// Numbers of filler authors: those that both replicas hold, and those that only each one holds.
+/// Numbers of extra authors that pad the replicas: those that both hold, and those that only each
+/// one holds.
 const CROWDS: [(u8, u8); 8] =
     [(0, 0), (4, 1), (10, 6), (16, 12), (20, 17), (4, 40), (0, 46), (80, 3)];
 
-/// Number of accepted sync messages, by tag. *More* messages with a sketch also count under
-/// [`SKETCHED`].
+/// Number of accepted sync messages, by message tag. A `more` message with a set-difference sketch
+/// also counts under [`SKETCHED`].
 pub(crate) type MessageCounts = BTreeMap<u8, u32>;
-/// Pseudo-tag for a *more* message that carries a sketch of the sender's set.
+/// Pseudo-tag for counting `more` messages that carry a sketch (an estimator of the set
+/// difference).
 pub(crate) const SKETCHED: u8 = 0x80 | TAG_MORE;
 
 pub(crate) fn count_message(into: &mut MessageCounts, message: &[u8]) {
@@ -64,8 +66,9 @@ impl Input<'_> {
     }
 }
 
-/// Initial state of the two replicas, from the input's header: session flags, filler authors,
-/// scopes, and a bit mask of the pool items that each holds.
+/// Initial state of the two replicas, from the input's header: session flags, the number of extra
+/// authors, the range of authors that each replicates, and a bit mask of the fixture items that
+/// each holds.
 struct Plan {
     flags: u8,
     crowd: usize,
@@ -137,7 +140,8 @@ fn add_crowd(mut node: Node, crowd: usize, side: usize) -> Node {
     node
 }
 
-/// Returns a full-scope node that holds one side's filler authors. Cached per thread.
+/// Returns a node that replicates all authors, preloaded with one side's extra authors. Cached per
+/// thread.
 fn full_scope_node(crowd: usize, side: usize) -> Node {
     thread_local! {
         static NODES: Vec<[Node; 2]> = (0..CROWDS.len())

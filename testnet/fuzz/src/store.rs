@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// A stored value's subject and key.
+/// The address of a stored value: the author or bank that it belongs to, and its key.
 type Address = (Vec<u8>, Vec<u8>);
 
 /// The files of an undamaged store, and every value ever written to each address.

@@ -1,16 +1,17 @@
-//! A minimal encoder for the set reconciliation symbols in `docs/protocol/protocol.md`. It adds an
-//! author with a chosen tag to a message, so that the receiver decodes tags that hashing would
-//! practically never produce.
+//! A minimal encoder for the set-reconciliation symbols in `docs/protocol/protocol.md`. It adds an
+//! author with a chosen short id (tag) to a message, so that the receiver decodes ids that hashing
+//! would practically never produce.
 
-/// The prime modulus of a symbol's sums.
+/// The prime modulus of the sums in a set-reconciliation symbol.
 const P: u64 = (1 << 40) - 87;
-/// Size of one encoded symbol.
+/// Size of one encoded set-reconciliation symbol, in bytes.
 const SYMBOL_BYTES: usize = 12;
-/// Message tag of a *symbols* message.
+/// Type byte of the sync message that carries set-reconciliation symbols.
 pub(crate) const TAG_SYMBOLS: u8 = 6;
 
-/// Author tags whose first, second or third pseudorandom draw is the maximum (u = 2³², a step of
-/// one) or the minimum (u = 1, the longest step). A random mutation finds one in about 2³² tries.
+/// Short author ids that are edge cases for the PRNG that maps an id to its symbols: its first,
+/// second or third output is the maximum (u = 2³², a step of one) or the minimum (u = 1, the
+/// longest step). A random mutation finds one in about 2³² tries.
 pub(crate) const EXTREME_TAGS: [u64; 12] = [
     976_943_391_137,
     700_170_713_478,
@@ -32,12 +33,13 @@ fn mix(x: u64) -> u64 {
     x ^ x >> 31
 }
 
-/// Returns pseudorandom draw `k` (from 1) for an author tag, between 1 and 2³².
+/// Returns output `k` (from 1) of the PRNG seeded with an author's short id, between 1 and 2³².
 fn draw(tag: u64, k: u64) -> u64 {
     (mix(tag.wrapping_add(k.wrapping_mul(0x9e37_79b9_7f4a_7c15))) >> 32) + 1
 }
 
-/// Returns the indices below `end` of the symbols that an author tag maps to.
+/// Returns the indices, below `end`, of the set-reconciliation symbols that an author's short id
+/// maps to.
 fn symbol_indices(tag: u64, end: u64) -> Vec<u64> {
     let (mut places, mut n) = (Vec::new(), 0u64);
     for k in 1.. {
@@ -53,8 +55,8 @@ fn symbol_indices(tag: u64, end: u64) -> Vec<u64> {
     places
 }
 
-/// Adds an author with the given tag and state to a *symbols* message. Other messages are left
-/// unchanged.
+/// Adds an author with the given short id and state to a set-reconciliation message. Other messages
+/// are left unchanged.
 pub(crate) fn add_subject(message: &mut [u8], tag: u64, state: u32) {
     let [TAG_SYMBOLS, bits, ..] = *message else { return };
     let prefix = if bits == 0xff { 0 } else { usize::from(bits.div_ceil(8)) };
@@ -92,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn extreme_tags_draw_minimum_or_maximum() {
+    fn edge_case_author_ids_yield_minimum_or_maximum_prng_output() {
         for tag in EXTREME_TAGS {
             let extreme = (1..=3).any(|k| matches!(draw(tag, k), 1 | 0x1_0000_0000));
             assert!(extreme, "{tag}");
@@ -103,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn add_subject_updates_mapped_symbols() {
+    fn adding_author_updates_its_set_reconciliation_symbols() {
         let mut message = [&[TAG_SYMBOLS, 0, 0, 0][..], &[0; 2 * SYMBOL_BYTES]].concat();
         add_subject(&mut message, EXTREME_TAGS[0], 3);
         let symbol = [&[3, 0, 0, 0, 0][..], &(product(EXTREME_TAGS[0], 3).to_le_bytes()[..5])];

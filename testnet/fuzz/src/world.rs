@@ -27,7 +27,7 @@ pub(crate) struct World {
     pub(crate) network: Network,
     pub(crate) trust: Trust,
     pub(crate) pool: Vec<(Vec<u8>, VerifiedItem)>,
-    /// The items of [`CROWD`] filler authors, grouped by author.
+    /// The items of the [`CROWD`] extra authors that pad the replicas, grouped by author.
     pub(crate) crowd: Vec<Vec<(Vec<u8>, VerifiedItem)>>,
     /// Cached verification results, by encoded item. Each is valid only for a node that holds the
     /// item's certificate.
@@ -43,9 +43,10 @@ const ONLINE: u8 = 2;
 /// Key seeds of the two main authors.
 pub(crate) const PAYER: u8 = 10;
 pub(crate) const PAYEE: u8 = 11;
-/// Number of filler authors: enough for a sync session to split its symbol stream into ranges.
+/// Number of extra authors that pad the replicas: enough for a sync session to reconcile them in
+/// several ranges.
 pub(crate) const CROWD: u8 = 96;
-/// Key seed of the first filler author.
+/// Key seed of the first of the extra authors that pad the replicas.
 const CROWD_FIRST: u8 = 0x20;
 
 /// Returns the fixture, which is identical in every process.
@@ -304,7 +305,7 @@ fn add_logs(maker: &mut ItemBuilder) -> Option<()> {
     maker.checkpoint(PAYER, 3, Some((2, elsewhere)))
 }
 
-/// Adds an enrolled filler author. Every second one also has a log entry.
+/// Adds an enrolled author that only pads the replicas. Every second one also has a log entry.
 fn add_filler_author(maker: &mut ItemBuilder, who: u8) -> Option<()> {
     maker.grant(who, 0, 1, 90_000)?;
     if who.is_multiple_of(2) {

@@ -14,7 +14,7 @@ pub enum Account {
     Reserve,
     /// The money that backs a second, unused grant of the payer.
     Spare,
-    /// The payer's debt to the bank for payments beyond the reserve.
+    /// The payer's debt to the bank for double spends that the bank paid beyond the reserved funds.
     Receivable,
     /// A payee's online balance.
     Credited(Payee),
@@ -59,15 +59,15 @@ impl Account {
 pub enum Standing {
     /// Not received.
     Absent,
-    /// Paid, finally.
+    /// Paid, and no longer reversible.
     Settled,
     /// Part of a double spend, and not paid yet.
     Contested,
-    /// Part of a double spend, and paid provisionally until the review closes.
+    /// Part of a double spend, and paid provisionally until the bank closes its review.
     Provisional {
-        /// Amount paid from the reserve of the unused grant.
+        /// Amount paid from the funds reserved for the payer's second, unused grant.
         from_spare: i8,
-        /// Amount paid from the bank's guarantee.
+        /// Amount that the bank paid from its own double-spend guarantee.
         from_guarantee: i8,
     },
     /// Rejected for lack of funds.
@@ -110,8 +110,8 @@ pub enum Step {
     },
     /// Sets an entry's status.
     Stand(Entry, Standing),
-    /// Records a double spend and opens the review. If the entry arrived in time, the value lowers
-    /// the running total at which the conflict starts.
+    /// Records a double spend and opens the bank's review. The value is the running total at which
+    /// the conflict starts, or `None` if the entry arrived after the claim deadline.
     Contradicted(Author, Option<i8>),
     /// Records that the claim deadline of a payer's grants has passed.
     ClaimsEnded(Author),

@@ -8,21 +8,21 @@ pub enum Bug {
     WritesWhatWasOvertaken,
     /// A gateway checks an entry for conflicts only with the entries that it received itself.
     KeepsConflictsToItself,
-    /// A resubmitted entry is decided again.
+    /// A resubmitted entry is processed again instead of getting its stored outcome.
     ForgetsVerdicts,
-    /// A contested entry is paid from the guarantee before the claim deadline.
+    /// A double-spent entry is paid from the bank's guarantee before the claim deadline.
     DrawsBeforeClaimsEnd,
-    /// Each payment may use the whole guarantee, regardless of earlier draws.
+    /// Each double-spent payment may use the bank's whole guarantee, regardless of earlier payouts.
     GuaranteesEachPayment,
     /// No funds are set aside for the payments that precede a double spend.
     SetsNothingAside,
-    /// A crash may leave half of a unit of work in the journal.
+    /// A crash may leave half of an atomic write in the journal.
     TearsUnits,
-    /// A response is sent before its unit of work is durable.
+    /// A response is sent before its journal write is durable.
     AnswersFirst,
     /// The remaining reserves are released before the double-spend review closes.
     ReleasesUnderReview,
-    /// A review closes without deciding the entries that are still contested.
+    /// A double-spend review closes without giving the unpaid entries a final outcome.
     LeavesWhoWaits,
     /// A gateway trusts its own clock even if the journal says that the claim deadline has passed.
     TrustsItsOwnClock,

@@ -69,13 +69,15 @@ pub enum Payee {
 pub enum Entry {
     /// The honest payer's only payment.
     Honest,
-    /// The double spender's first payment, which precedes both branches.
+    /// The double spender's first payment, which precedes the two conflicting branches of its log.
     Below,
-    /// The first branch: the whole remaining limit, to the first payee.
+    /// The first of two conflicting log branches: a payment of the whole remaining limit, to the
+    /// first payee.
     Whole,
-    /// The second branch: part of the remaining limit, to the second payee.
+    /// The second of two conflicting log branches: a payment of part of the remaining limit, to the
+    /// second payee.
     Part,
-    /// The second branch's next payment, to the same payee.
+    /// The payment that follows `Part` in its log branch, to the same payee.
     Rest,
 }
 
@@ -155,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_opposite_branches_contradict() {
+    fn only_entries_from_different_log_branches_contradict() {
         for a in Entry::ALL {
             for b in Entry::ALL {
                 let branches = (a == Entry::Whole && matches!(b, Entry::Part | Entry::Rest))
@@ -166,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn each_branch_stays_within_limit() {
+    fn each_log_branch_stays_within_spending_limit() {
         for entry in Entry::ALL {
             assert!(entry.total() <= entry.author().limit(), "{entry:?}");
         }

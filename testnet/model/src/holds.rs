@@ -1,5 +1,5 @@
-//! Model of a shared bill in escrow. Two people pay their shares, in at most two attempts, and two
-//! gateways either pay out the total or return the shares.
+//! Model of a shared bill in escrow. Two people pay their shares, and two gateways either pay out
+//! the total or return the shares. There are at most two attempts to collect the bill.
 //!
 //! It models journal format 1, whose states are the starting points of [`format2`].
 //!
@@ -16,11 +16,12 @@ use stateright::{Model, Property};
 pub const ONCE: &str = "a bill is paid once";
 /// Property: the payee is paid only if all shares arrived in time, and none is then returned.
 pub const WHOLE: &str = "the sum is passed on only with all shares, and none of them returns";
-/// Property: once a refusal has been confirmed, that attempt never pays out.
+/// Property: once a participant's refusal has been confirmed, that attempt to collect the bill
+/// never pays out.
 pub const STANDS: &str = "who has heard that all returns is not overtaken";
 /// Property: after the deadline, one gateway pass empties any escrow account whose terms are known.
 pub const EMPTIED: &str = "after the date one look empties a pot";
-/// Property: no money moves while the terms are lost.
+/// Property: no escrowed money moves while the bill's terms are missing from the customer database.
 pub const FROZEN: &str = "lost terms move nothing";
 
 /// A deliberate bug in the escrow rules.
@@ -28,7 +29,8 @@ pub const FROZEN: &str = "lost terms move nothing";
 pub enum Bug {
     /// All escrowed money shares one account, so an overdraft never blocks a transfer.
     OnePotForAll,
-    /// Each attempt pays out under its own idempotency reference.
+    /// Each attempt to collect a bill pays out under its own idempotency key, so the bill can be
+    /// paid twice.
     SumOfAttempt,
     /// A gateway reads the bill's terms before the journal.
     TermsFirst,
@@ -74,11 +76,12 @@ struct Attempt {
     terms: Terms,
     shares: [Share; 2],
     is_paid_out: bool,
-    /// Whether the journal's time is past the attempt's deadline.
+    /// Whether the journal's time is past the deadline for paying shares.
     is_late: bool,
-    /// Whether a gateway has found the attempt finished, so that the next one may begin.
+    /// Whether a gateway has found this attempt to collect the bill finished, so that the next one
+    /// may begin.
     seemed_over: bool,
-    /// Whether a refusal was confirmed with the response that all shares are returned.
+    /// Whether a participant refused the bill, and was told that all shares will be returned.
     refusal_confirmed: bool,
 }
 
@@ -86,8 +89,8 @@ struct Attempt {
 enum Gateway {
     #[default]
     Idle,
-    /// The gateway has made the first of its two reads. Holds the attempt's index, its state then,
-    /// and whether the bill was paid.
+    /// The gateway has read the journal but not yet the bill's terms. Holds the index of the
+    /// attempt to collect the bill, its state at that read, and whether the bill was paid.
     Reads(usize, Attempt, bool),
     PaysOut(usize),
     Returns(usize, [bool; 2]),
@@ -100,8 +103,8 @@ pub struct World {
     gateways: [Gateway; 2],
 }
 
-/// A transition of the model. The first number is an attempt, except in `GoesOn`; the second is a
-/// payer or gateway.
+/// A transition of the model. The first number is the index of an attempt to collect the bill,
+/// except in `GoesOn`; the second is a payer or gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Happening {
     /// An attempt to collect the bill begins.
@@ -110,11 +113,12 @@ pub enum Happening {
     Pays(usize, usize),
     /// A participant refuses the bill.
     Refuses(usize),
-    /// The customer database loses the attempt's terms.
+    /// The customer database loses the terms of one attempt to collect the bill.
     Loses(usize),
-    /// The attempt's deadline passes.
+    /// The deadline for paying shares passes.
     Lapses(usize),
-    /// A gateway starts processing the attempt. Any unfinished work is abandoned, as in a crash.
+    /// A gateway starts processing an attempt to collect the bill. Any unfinished work is
+    /// abandoned, as in a crash.
     Looks(usize, usize),
     /// A gateway takes its next step. The flag is set if its clock is ahead.
     GoesOn(usize, bool),
@@ -196,7 +200,8 @@ impl Holds {
             || !attempt.shares.iter().any(|it| it.is_in())
     }
 
-    /// Whether a gateway would leave the first attempt untouched if its terms are lost.
+    /// Whether a gateway would leave the money of the first attempt to collect the bill untouched
+    /// if its terms are lost.
     fn is_frozen(&self, world: &World) -> bool {
         let mut world = world.clone();
         world.gateways[0] = Gateway::Reads(0, world.attempts[0], world.is_paid());
@@ -228,7 +233,7 @@ impl Model for Holds {
             actions.extend(unpaid.map(|payer| Happening::Pays(at, payer)));
             actions.extend((attempt.terms == Terms::Agreed).then_some(Happening::Refuses(at)));
             actions.extend([Happening::Looks(at, 0), Happening::Looks(at, 1)]);
-            // The second attempt is modelled only for its effect on the first.
+            // The second attempt to collect the bill is modelled only for its effect on the first.
             actions.extend(
                 [Happening::Loses(at), Happening::Lapses(at)].into_iter().filter(|_| at == 0),
             );

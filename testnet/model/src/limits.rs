@@ -1,10 +1,10 @@
 //! Model of a self-renewing offline limit, with one phone and its bank's two gateways.
 //!
 //! The limit is issued as two grants of half its size. The phone pays from the older one. Its first
-//! entry under the newer grant, once all earlier entries are decided, ends the older grant and
-//! makes the next one due. Entries and grants arrive in any order, or never. Another device spends
-//! from the same account, a wage arrives, and once all parties stay offline past every claim
-//! deadline.
+//! entry under the newer grant, once the bank has processed all earlier entries, ends the older
+//! grant and makes the next one due. Entries and grants arrive in any order, or never. Another
+//! device spends from the same account, a wage arrives, and at one point all parties stay offline
+//! past every claim deadline.
 
 use stateright::{Model, Property};
 
@@ -12,7 +12,7 @@ use stateright::{Model, Property};
 const LIMIT: u8 = 4;
 /// Maximum number of entries that the phone signs.
 const SIGNED_MAX: usize = 4;
-/// The single deposit into the account, which starts with one limit.
+/// Amount of the only deposit into the account, whose opening balance is `LIMIT`.
 const WAGE: u8 = 2;
 
 /// Property: a grant does not end while a payment under it is in transit, unless it has expired.
@@ -29,7 +29,7 @@ pub enum Bug {
     EndsEarly,
     /// A gateway issues a grant that it found due, even if the other gateway has already issued it.
     WritesWhatWasOvertaken,
-    /// The older grant ends only by expiring.
+    /// The older of the phone's two grants ends only by expiring, not when the newer one is used.
     NeverEnds,
 }
 
@@ -59,7 +59,7 @@ pub struct Grant {
 pub struct World {
     log: Vec<Signed>,
     grants: Vec<Grant>,
-    /// The customer's balance outside the reserves.
+    /// The customer's balance that is not reserved for offline spending.
     free: u8,
     /// For each gateway, whether it has found a grant due but not issued it yet.
     found_due: [bool; 2],

@@ -1,46 +1,49 @@
-//! Model of a double spender that repeatedly renews its offline limit and pays at an isolated
-//! market.
+//! Model of a double spender that repeatedly renews its offline limit and pays a payee who never
+//! reaches the bank (the *market*).
 //!
-//! The bank decides one branch of its log, with any number of renewals. The attacker may show the
-//! market any grant, any bank checkpoint, and any entry from another branch. The market decides
-//! using only what it has been shown and the payments that it holds.
+//! The bank processes one branch of the attacker's log, with any number of renewals. The attacker
+//! may show the payee any grant, any bank checkpoint, and any entry from another branch. The payee
+//! decides using only what it has been shown and the payments that it holds.
 
 use stateright::{Model, Property};
 
 /// The limit of each of the two active grants.
 const HALF: u8 = 2;
-/// Maximum number of entries that the bank decides. `NUMBERS` bounds the sequence numbers shown to
-/// the market.
+/// Maximum number of the attacker's log entries that the bank processes. `NUMBERS` bounds the
+/// sequence numbers shown to the offline payee.
 const DECIDED_MAX: usize = 3;
 const NUMBERS: usize = 6;
 
-/// Property: one market accepts at most one limit, however often the limit was renewed.
+/// Property: a payee who stays offline accepts at most one offline limit in total, however often
+/// the limit was renewed.
 pub const ONE_LIMIT: &str = "one market takes one limit at most";
 
-/// A deliberate bug in the acceptance rules.
+/// A deliberate bug in the rules by which an offline payee accepts payments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Bug {
     /// Checkpoints do not show that a grant has ended.
     HidesTheEnd,
-    /// The market accepts more payments even if a checkpoint conflicts with those that it holds.
+    /// The offline payee accepts more payments even if a bank checkpoint conflicts with those that
+    /// it holds.
     ForgetsWhatItHolds,
-    /// The market accepts a checkpoint older than one that it has seen.
+    /// The offline payee accepts a bank checkpoint older than one that it has seen.
     TakesOldNews,
 }
 
 /// A grant's state in a bank checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grant {
-    /// Total spent in decided entries, or the whole limit once the grant has ended.
+    /// Total spent in the entries that the bank has processed, or the whole limit once the grant
+    /// has ended.
     total: u8,
     settled: u8,
 }
 
-/// The bank's signed state of all grants. [`World::checkpoints`] has one for each number of decided
-/// entries.
+/// The bank's signed state of all grants. [`World::checkpoints`] has one for each number of
+/// processed log entries.
 type Checkpoint = Vec<Grant>;
 
-/// A payment that the market accepted.
+/// A payment that the offline payee accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Taken {
     number: usize,
@@ -61,8 +64,8 @@ impl Taken {
             || next.number - one.number == 1 && next.start != if same { end } else { 0 }
     }
 
-    /// Whether the payment is still undecided according to a checkpoint that covers `decided`
-    /// entries.
+    /// Whether the payment is still pending according to a bank checkpoint that covers the first
+    /// `decided` log entries.
     fn is_open(&self, decided: usize, checkpoint: &Checkpoint) -> bool {
         let total = checkpoint.get(self.grant).map_or(0, |grant| grant.total);
         self.number >= decided && self.start >= total
@@ -73,15 +76,15 @@ impl Taken {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
     checkpoints: Vec<Checkpoint>,
-    /// The grant of the last entry that the bank decided.
+    /// Index of the grant used by the last log entry that the bank processed.
     reached: usize,
-    /// Index of the newest checkpoint shown to the market.
+    /// Index of the newest bank checkpoint shown to the offline payee.
     shown: usize,
     taken: Vec<Taken>,
 }
 
 impl World {
-    /// Returns the total amount that the market accepted.
+    /// Returns the total amount that the offline payee accepted.
     fn sum(&self) -> u8 {
         self.taken.iter().map(|it| it.amount).sum()
     }
@@ -90,14 +93,15 @@ impl World {
 /// An action of the attacker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Happening {
-    /// The bank decides an entry of the attacker: a payment to an accomplice, or a zero amount.
+    /// The bank processes a log entry of the attacker: a payment to an accomplice, or a zero
+    /// amount.
     Decided {
         /// Index of the grant used.
         grant: usize,
         /// The payment amount.
         amount: u8,
     },
-    /// The attacker pays the market, and shows it a checkpoint.
+    /// The attacker pays the offline payee, and shows it a bank checkpoint.
     Pays {
         /// The signed payment.
         payment: Taken,
@@ -106,7 +110,7 @@ pub enum Happening {
     },
 }
 
-/// The model of the isolated market.
+/// The model of a double spender paying a payee who never reaches the bank.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Market {
     /// The injected bug, if any.
@@ -114,10 +118,10 @@ pub struct Market {
 }
 
 impl Market {
-    /// Whether the market accepts `payment` when shown checkpoint `shown`.
+    /// Whether the offline payee accepts `payment` when shown bank checkpoint number `shown`.
     fn accepts(&self, world: &World, payment: &Taken, shown: usize) -> bool {
         let checkpoint = &world.checkpoints[shown];
-        // A grant is usable only with a checkpoint that reaches its first sequence number.
+        // A grant is usable only with a bank checkpoint that is recent enough to list it.
         let Some(grant) = checkpoint.get(payment.grant) else { return false };
         let held = || world.taken.iter().filter(|it| it.grant == payment.grant);
         let sum: u8 = held().map(|it| it.amount).sum();

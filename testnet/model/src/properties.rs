@@ -7,19 +7,21 @@ use crate::rule::Request;
 use crate::world::{Bank, Gateway, Lost, Phase, World};
 use stateright::Property;
 
-/// I3: a payer's grants pay out at most their limits plus one guarantee.
+/// Invariant I3: a payer's grants pay out at most their limits plus the bank's double-spend
+/// guarantee, which applies once.
 pub const SOLVENCY: &str = "I3: grants settle no more than their limits and one guarantee";
 /// I4: every currency sums to zero.
 pub const CONSERVATION: &str = "I4: every currency sums to zero";
-/// I5: each entry posts at most once.
+/// Invariant I5: each log entry is paid at most once.
 pub const EXACTLY_ONCE: &str = "I5: an entry moves its amount once, or nothing";
 /// No account that holds customer money is overdrawn.
 pub const COVERED: &str = "no account that holds money is overdrawn";
 /// A timely payment settles at once if its payer is honest or it precedes the double spend.
 pub const OWED_IS_PAID: &str = "what is owed and came in time is settled at once";
-/// The guarantee pays only after the claim deadline.
+/// The bank pays from its double-spend guarantee only after the claim deadline.
 pub const DRAWN_LATE: &str = "the guarantee pays nobody before claims are over";
-/// No reserve returns to a payer before the claim deadline, or during its double-spend review.
+/// No reserved funds return to a payer before the claim deadline, or during the review of its
+/// double spend.
 pub const NOTHING_RETURNS: &str = "nothing returns to the payer before claims or a review are over";
 /// A final outcome never changes.
 pub const STANDS: &str = "a final outcome stands for ever";
@@ -33,7 +35,7 @@ pub const ALL_DECIDED: &str = "nothing is left open when claims and review are o
 pub fn all() -> Vec<Property<Bank>> {
     let mut all = laws();
     all.extend(cases());
-    // An assumption of `Draw`, not a rule of the bank.
+    // `Draw` models only two payout orders, so check this assumption. It is not a rule of the bank.
     all.push(Property::always("at most two entries are contested", |_, world: &World| {
         contested(world).len() <= 2
     }));
@@ -250,7 +252,8 @@ fn has_status(world: &World, entry: Entry, standing: Standing) -> bool {
     world.book.standing(entry) == standing
 }
 
-/// Returns the total paid under a payer's grants, including the guarantee.
+/// Returns the total paid under a payer's grants, including payouts from the bank's double-spend
+/// guarantee.
 fn total_paid(world: &World, author: Author) -> i8 {
     author.entries().map(|entry| world.book.moved(entry)).sum()
 }
@@ -267,7 +270,7 @@ fn closed(world: &World) -> bool {
     world.book.case(Author::Equivocator) == Case::Closed
 }
 
-/// Whether the payer's claim deadline has passed and no review is open.
+/// Whether the payer's claim deadline has passed and no double-spend review is open.
 fn is_over(world: &World, author: Author) -> bool {
     world.book.claims_ended(author) && world.book.case(author) != Case::Open
 }

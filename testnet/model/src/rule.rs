@@ -7,8 +7,8 @@ use crate::book::{Account, Book, Case, Standing, Step};
 use crate::bug::Bug;
 use crate::cast::{Author, Entry};
 
-/// The random order in which contested entries are paid. At most two are contested, so there are
-/// only two orders.
+/// The random order in which unpaid double-spent entries are paid. There are at most two such
+/// entries, and so only two orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Draw {
     /// Log order.
@@ -22,7 +22,7 @@ pub enum Draw {
 pub enum Request {
     /// Submits or resubmits an entry.
     Submit(Entry),
-    /// Processes the claim deadline, paying contested entries in the given order.
+    /// Processes the claim deadline, paying the unpaid double-spent entries in the given order.
     EndClaims(Draw),
     /// Closes the double spender's review, confirming or reversing the provisional payments.
     CloseCase {
@@ -62,7 +62,8 @@ impl View<'_> {
         }
     }
 
-    /// Returns the unit of work for a request, which is empty if the request is rejected.
+    /// Returns the journal changes to write atomically for a request. Empty if the request is
+    /// rejected.
     pub fn decide(self, request: Request) -> Vec<Step> {
         if self.refuses(request) {
             return Vec::new();
@@ -177,8 +178,9 @@ impl Work<'_> {
         self.record(Step::Stand(entry, Standing::Settled));
     }
 
-    /// Processes the claim deadline. Releases the remaining reserves, unless a review is open: then
-    /// contested entries are paid in the drawn order, from the reserves and then the guarantee.
+    /// Processes the claim deadline. Releases the remaining reserved funds, unless a double-spend
+    /// review is open: then the unpaid entries are paid in the order given by `draw`, from the
+    /// reserved funds and then the bank's guarantee.
     fn end_claims(&mut self, author: Author, draw: Draw) {
         if self.book.claims_ended(author) {
             return;
@@ -187,8 +189,8 @@ impl Work<'_> {
         if self.book.case(author) != Case::Open {
             return self.release(author);
         }
-        // The double spend was detected after the deadline. Keep the reserve only if an entry then
-        // arrived in time at a gateway with a slower clock.
+        // The double spend was detected after the claim deadline. Keep the reserved funds only if a
+        // conflicting entry still arrived in time, at a gateway with a slower clock.
         if self.book.found_late(author) {
             self.release_from(author, Account::Spare);
             if self.book.lowest(author).is_none() {
@@ -231,8 +233,8 @@ impl Work<'_> {
         true
     }
 
-    /// Posts the amounts from the reserve, spare reserve and guarantee to the payee's pending
-    /// account. Negative amounts reverse a payment.
+    /// Credits the payee's pending account with `parts`: the amounts from the grant's reserve, the
+    /// unused grant's reserve and the bank's guarantee. Negative amounts reverse a payment.
     fn move_provisionally(&mut self, entry: Entry, parts: [i8; 3]) {
         let terms = entry.terms();
         let from = [Account::Reserve, Account::Spare, Account::Receivable];
@@ -243,8 +245,8 @@ impl Work<'_> {
         self.post(terms.author, pending, parts.into_iter().sum(), Some(entry));
     }
 
-    /// Closes a review. Reverses provisional payments if `denied`, pays waiting entries from the
-    /// remaining funds, and finalises all outcomes.
+    /// Closes a double-spend review. Reverses provisional payments if `denied`, pays unpaid entries
+    /// from the remaining funds, and finalises all outcomes.
     fn close_case(&mut self, author: Author, denied: bool) {
         let provisional = |it| matches!(it, Standing::Provisional { .. });
         for entry in self.book.standing_so(author, provisional) {
@@ -258,7 +260,7 @@ impl Work<'_> {
             }
         }
         if !self.view.has(Bug::LeavesWhoWaits) {
-            // At most one entry is waiting, because the draw paid the other.
+            // At most one entry is still unpaid, because the other was paid at the claim deadline.
             for entry in self.waiting(author) {
                 if !self.pay_provisionally(entry) {
                     self.record(Step::Stand(entry, Standing::Uncovered));

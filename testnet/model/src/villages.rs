@@ -8,19 +8,22 @@
 
 use stateright::{Model, Property};
 
-/// Property: once syncing changes nothing, a village's nodes hold the same records of its members.
+/// Property: once syncing changes nothing, a village's nodes hold the same records of every author
+/// with a spending grant or a pending entry.
 pub const CONVERGES: &str = "a quiet village agrees on its members";
 /// Property: once syncing changes nothing, either every node or none holds an unexpired freeze.
 pub const ALERTS: &str = "a live alert reaches every village";
-/// Property: once syncing changes nothing, the payee's neighbour holds the undecided payment.
+/// Property: once syncing changes nothing, the payee's neighbour holds any payment that the bank
+/// has yet to process.
 pub const CARRIED: &str = "an undecided payment is carried";
-/// Property: an entry enters a village only through its payer or payee.
+/// Property: a village receives a log entry only from its payer or payee, not from a relay in
+/// another village.
 pub const BOUNDED: &str = "no entry reaches a village through a mere visitor";
-/// Property: syncing does not restore a forgotten inactive author (guest), except in response to an
-/// entry.
+/// Property: once a node has forgotten an inactive author, syncing does not restore its records,
+/// except in response to a log entry.
 pub const EXPIRES: &str = "an expired guest stays away";
 
-/// Node indices. The first two are also the authors, and pay each other.
+/// Node indices. The traveller and the shop are also the only authors, and pay each other.
 const TRAVELLER: usize = 0;
 const SHOP: usize = 1;
 const NEIGHBOUR: usize = 2;
@@ -40,13 +43,15 @@ const ALERT: u8 = GRANT | FREEZE;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Bug {
-    /// A village also syncs its inactive authors (guests).
+    /// A village also syncs the records of inactive authors, which have no spending grant or
+    /// pending entry.
     ReconcilesGuests,
-    /// A node that is sent an already decided entry does not respond with the checkpoint.
+    /// A node that receives an entry that the bank has already processed does not respond with the
+    /// bank's checkpoint.
     IgnoresGuestEntries,
     /// A node offers third parties' payments to another village.
     ForwardsOthers,
-    /// A village relays only for payers that opt in, and the traveller does not.
+    /// A village relays only for payers that opt in, and the visiting payer does not.
     PayerOptsOut,
     /// Freezes do not cross village boundaries.
     LocalAlerts,
@@ -55,7 +60,8 @@ pub enum Bug {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Node {
     records: [u8; 2],
-    /// Whether the node has a bank bulletin dated after the traveller's grant expired.
+    /// Whether the node has a signed bank time that is later than the expiry of the visiting
+    /// payer's grant.
     is_late: bool,
 }
 
@@ -93,7 +99,7 @@ pub struct World {
     nodes: [Node; 4],
     bank: Node,
     is_signed: [bool; 2],
-    /// Whether the stranger has synced with the traveller or the shop.
+    /// Whether the relay from the third village has synced with the payer or the payee.
     has_met_party: bool,
 }
 
@@ -107,11 +113,11 @@ pub enum Action {
     Meet(usize, usize),
     /// A node syncs with the bank.
     Uplink(usize),
-    /// The bank freezes the traveller.
+    /// The bank freezes the visiting payer.
     Freeze,
-    /// The traveller's grant expires at the bank.
+    /// The visiting payer's spending grant expires at the bank.
     Lapse,
-    /// A node (first) forgets an inactive author (second).
+    /// A node (first index) forgets the records of an inactive author (second index).
     Expire(usize, usize),
 }
 

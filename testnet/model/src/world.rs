@@ -85,7 +85,8 @@ pub struct World {
 pub enum Happening {
     /// The gateway receives a request.
     Asked(Request),
-    /// The gateway writes its unit of work, unless it is stale.
+    /// The gateway writes its decision to the journal, unless the journal has changed since it was
+    /// read.
     Writes,
     /// The gateway crashes halfway through a write. Possible only with the torn write bug.
     CrashesWriting,
@@ -130,7 +131,8 @@ impl Bank {
         }
     }
 
-    /// Writes a unit of work, and marks the other gateway's pending decision as stale.
+    /// Writes a decision's steps to the journal atomically, and marks the other gateway's pending
+    /// decision as stale.
     fn write(&self, world: &mut World, at: usize, unit: &[Step]) {
         if unit.is_empty() {
             return;

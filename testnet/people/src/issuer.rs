@@ -75,7 +75,8 @@ impl Issuer {
         Item::Certificate(self.signed(certificate, &self.root)).encode()
     }
 
-    /// Returns an unsigned grant with the given serial and limit. Serial 0 is the enrolment grant.
+    /// Returns an unsigned spending grant with the given serial number and limit. Serial number 0
+    /// only enrols the author.
     pub fn grant(&self, to: AuthorId, sealing: SealingKey, serial: u16, limit: u64) -> Grant {
         Grant {
             version: VERSION,
@@ -108,8 +109,8 @@ impl Issuer {
         Item::Grant(self.signed(grant, &self.online)).encode()
     }
 
-    /// Returns a signed checkpoint that marks all entries up to `frontier` as decided, and lists
-    /// `outcomes`.
+    /// Returns a signed bank checkpoint that marks all log entries up to `frontier` as processed,
+    /// and lists `outcomes`.
     pub fn checkpoint(
         &self,
         author: AuthorId,
@@ -167,7 +168,7 @@ impl Issuer {
         Item::Freeze(self.signed(freeze, &self.online)).encode()
     }
 
-    /// Returns the first bank's signed bulletin for `time`, with no freezes.
+    /// Returns the first bank's signed time bulletin for `time`, with no freezes.
     pub fn bulletin(&self, epoch: u32, time: u32) -> Vec<u8> {
         self.bulletin_of(BankNumber(1), epoch, time)
     }

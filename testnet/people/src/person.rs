@@ -104,12 +104,13 @@ impl Person {
         self.pay_under(1, payee, minor)
     }
 
-    /// Signs a payment under the spending grant with the given serial.
+    /// Signs a payment under the spending grant with the given serial number.
     pub fn pay_under(&mut self, serial: u16, payee: impl Into<Payee>, minor: u64) -> Made {
         self.pay_request(serial, payee.into(), RequestId([1; 8]), minor)
     }
 
-    /// Signs a payment for a specific request, under the spending grant with the given serial.
+    /// Signs a payment for a specific request, under the spending grant with the given serial
+    /// number.
     pub fn pay_request(
         &mut self,
         serial: u16,
@@ -138,7 +139,8 @@ impl Person {
         self.append_entry(Kind::REFUND, 1, spent, Some(sealing), &plaintext)
     }
 
-    /// Signs a request for the grant after `serial`. A `limit` of 0 lets the bank choose.
+    /// Signs a request for the spending grant that follows number `serial`. A `limit` of 0 lets the
+    /// bank choose.
     pub fn ask(&mut self, serial: u16, limit: u64) -> Made {
         let (serial, limit) = (Serial(serial + 1), amount(limit));
         let plaintext = Plaintext::GrantRequest(GrantRequest { serial, limit });

@@ -11,7 +11,7 @@ use std::sync::{Mutex, PoisonError};
 const HUNDI: &str = "hundi";
 /// Name of the bank gateway binary.
 const GATEWAY: &str = "hundi-gateway";
-/// Name of the binary for the playground and the demo.
+/// Name of the binary that runs local test clusters, such as the playground and the demo.
 const TOWN: &str = "hundi-town";
 /// Name of the binary that implements every `hundi-testnet` command.
 const JUDGES: &str = "hundi-judges";
@@ -68,8 +68,8 @@ impl Binaries {
     }
 }
 
-/// Returns the binary that implements a command, and the binaries that the command starts
-/// immediately.
+/// Returns the name of the binary that implements a `hundi-testnet` command, and the names of the
+/// other binaries that the command needs at startup.
 pub fn known_by(command: &OsStr) -> (&'static str, &'static [&'static str]) {
     match command.to_str() {
         Some("try" | "demo" | "cluster") => (TOWN, &[HUNDI, GATEWAY]),
@@ -89,7 +89,7 @@ pub fn judge_of(command: &OsStr) -> Result<PathBuf, FindError> {
     sibling_binary(judge)
 }
 
-/// Returns the path of `hundi-judges`.
+/// Returns the path of `hundi-judges`, the binary that implements every `hundi-testnet` command.
 ///
 /// # Errors
 /// Fails if the binary is missing, or the current executable cannot be located.

@@ -4,7 +4,7 @@
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 
-/// Exit code for a missing prerequisite, as in the launched binaries.
+/// Exit code for a missing prerequisite. The binaries that this launcher runs use the same code.
 const EXIT_LACKS: u8 = 3;
 
 fn main() -> ExitCode {

@@ -29,8 +29,8 @@ pub fn log2(x: u64) -> u64 {
     log
 }
 
-/// Returns the minimum number of bytes, rounded up, needed to identify `difference` differing
-/// authors out of `authors`.
+/// Returns the minimum number of bytes, rounded up, that any sync protocol needs to identify which
+/// `difference` of `authors` logs differ between two nodes.
 pub fn minimum_bytes(authors: u64, difference: u64, mix: Mix) -> u64 {
     let mut kinds: BTreeMap<Kind, u64> = BTreeMap::new();
     for at in 0..usize::try_from(difference).unwrap_or(usize::MAX) {
@@ -68,12 +68,13 @@ mod tests {
     #[test]
     fn minimum_bytes_matches_worked_examples() {
         assert_eq!(minimum_bytes(100_000, 0, Mix::Mixed), 0);
-        // One of 256 authors (8 bits), on either side (1 bit): 9 bits.
+        // Naming one of 256 authors takes 8 bits, and naming the node that is ahead takes 1 more.
         assert_eq!(minimum_bytes(256, 1, Mix::One), 2);
-        // C(100 000, 10) needs 144.3 bits, plus 10 bits for the sides.
+        // Choosing 10 of 100 000 authors takes 144.3 bits, plus 10 bits for which node is ahead on
+        // each.
         assert_eq!(minimum_bytes(100_000, 10, Mix::Three), 20);
-        // 144.3 bits, plus 11.3 bits for 10! / (5! 3! 2!) = 2 520 assignments, plus 5 bits for the
-        // sides.
+        // Choosing the 10 authors takes 144.3 bits, assigning their kinds of difference takes 11.3
+        // (10! / (5! 3! 2!) = 2 520 ways), and naming the node that is ahead takes 5.
         assert_eq!(minimum_bytes(100_000, 10, Mix::Mixed), 21);
     }
 }

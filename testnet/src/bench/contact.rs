@@ -10,13 +10,13 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sync::{Config, Out, Session, TAG_ITEM};
 use std::collections::VecDeque;
 
-/// The initiator's knowledge of the peer's replicated records before the session opens.
+/// What the initiator of a sync session knows in advance about the peer's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
     /// The initiator has no information about the peer.
     Blind,
-    /// The peer has advertised a salted fingerprint, as on Bluetooth, so the initiator knows
-    /// whether their records differ.
+    /// The peer has advertised a salted hash of its records, as on Bluetooth, so the initiator
+    /// knows whether the two nodes differ.
     Advertised,
 }
 
@@ -41,7 +41,8 @@ impl Opening {
     }
 }
 
-/// Number of one-way trips after which a contact fails. Far more than any session needs.
+/// Number of one-way network trips after which a sync session counts as failed. Far more than any
+/// session needs.
 const TRIPS_MAX: u64 = 1_000;
 
 /// Result of one contact (sync session) between two nodes.
@@ -53,14 +54,14 @@ pub struct Contact {
     pub new_items: u64,
     /// Whether both nodes reported being in sync at the end.
     pub in_sync: bool,
-    /// Whether the contact was cut off because its byte budget ran out.
+    /// Whether the sync session was cut off because its byte budget ran out.
     pub cut: bool,
 }
 
 /// A message in flight on the link.
 enum Sent {
     Message(Vec<u8>),
-    /// An item, read from the sender's store only at delivery.
+    /// The key of a record, which is read from the sender's store only on delivery.
     Item(Key),
 }
 
@@ -214,7 +215,7 @@ mod tests {
     use hundi_seeded::SeededRng;
 
     #[test]
-    fn contact_transfers_exactly_missing_items() {
+    fn sync_session_transfers_exactly_missing_items() {
         let world = World::new(1, 60, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut pair = Pair::new(&world);
         let mut rng = SeededRng::new(1);
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn cut_link_stops_at_byte_budget() {
+    fn sync_session_stops_at_byte_budget() {
         let world = World::new(1, 60, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut whole = None;
         for budget in [1, 100, 5_000] {
@@ -242,7 +243,7 @@ mod tests {
             assert_eq!(contact.cost.total(), budget);
             whole = Some((pair, difference));
         }
-        // The next contact transfers the items that the truncated contact missed.
+        // The next sync session transfers the items that the truncated one missed.
         let (mut pair, difference) = whole.unwrap();
         let contact = meet(&mut pair.nodes, &[2; 32], Opening::Blind, None).unwrap();
         assert!(contact.in_sync && contact.cost.missing() <= difference.bytes().iter().sum());

@@ -18,8 +18,8 @@ use std::time::Instant;
 const PEOPLE: u32 = 12;
 const DAYS: u64 = 7;
 const COURIERS: [u32; 4] = [1, 2, 3, 4];
-/// The default village limits and higher ones that a bank may configure, each with its plot label
-/// and colour.
+/// The offline allowances to compare (unsettled payments per phone, and days of validity): the
+/// default and a higher one. Each has a plot label and a colour.
 const VILLAGES: [(Village, &str, &str); 2] = [
     (Village { payments: 10, days: 3 }, "10 in 3 days", "#a12a1c"),
     (Village { payments: 30, days: 7 }, "30 in 7 days", "#0b6e4f"),
@@ -59,7 +59,8 @@ struct Row {
     never_settled: u64,
 }
 
-/// Simulates every combination of village limits and courier count.
+/// Simulates an offline village for every combination of offline allowance and number of couriers
+/// (phones that carry data to the bank).
 ///
 /// # Errors
 /// Fails if an invariant is violated, or on interruption.

@@ -35,12 +35,13 @@ const FULL_SIZES: [usize; 3] = [10_000, 1_000, 1_000_000];
 const QUICK_SIZES: [usize; 3] = [400, 20, 500];
 /// Number of sequential payments in a latency measurement.
 const SEQUENTIAL_PAYMENTS: usize = 300;
-/// Number of phone payments whose delivery to the payee is timed.
+/// Number of payments for which the delivery time to the payee's phone is measured.
 const DELIVERY_SAMPLES: usize = 3;
 /// Interval between polling requests from all open wallets combined, at the rate that the gateway
 /// prescribes.
 const POLL_INTERVAL: Duration = Duration::from_micros(2_500);
-/// Maximum cost under load, in percent of the baseline. Allows for run-to-run noise.
+/// Maximum latency or cost with the extra clients connected, in percent of that without them.
+/// Allows for run-to-run noise.
 const SLOWDOWN_PERCENT_MAX: u64 = 130;
 const SETTLED_EVENT: &str = "payment.settled";
 const PHONE_KB_MAX: u64 = 64;
@@ -48,7 +49,7 @@ const PHONE_KB_MAX: u64 = 64;
 /// Options for the connected-clients benchmark.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct CrowdArgs {
-    /// Duration of each phase, in seconds.
+    /// Duration of each measurement phase, in seconds.
     #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub seconds: u64,
     /// Run a smoke test with few clients.

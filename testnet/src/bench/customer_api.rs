@@ -24,11 +24,11 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Number of concurrent HTTP connections.
 const CONNECTIONS: usize = 64;
-/// Number of customers in the first phase.
+/// Number of customers in the baseline measurement.
 const CUSTOMERS: usize = 1_000;
-/// Number of customers in the first phase with `--quick`.
+/// Number of customers in the baseline measurement with `--quick`.
 const QUICK_CUSTOMERS: usize = 64;
-/// Factor by which the number of customers grows for the second phase.
+/// Factor by which the number of customers grows after the baseline measurement.
 const GROWTH_FACTOR: usize = 10;
 /// Opening balance of each account, in minor units. Large enough never to run out.
 const FUND_MINOR: u64 = 1_000_000_000;
@@ -38,13 +38,14 @@ const P95_MS_MAX: u64 = 50;
 /// Maximum median latency with ten times the customers, in percent of the baseline. Allows for
 /// run-to-run noise.
 const GROWTH_PERCENT_MAX: u64 = 130;
-/// Maximum gateway memory at the end of a phase, in percent of that after its first tenth.
+/// Maximum gateway memory at the end of a load phase, in percent of its memory a tenth of the way
+/// through.
 const MEMORY_PERCENT_MAX: u64 = 125;
 
 /// Options for the customer API benchmark.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct CounterArgs {
-    /// Duration of each phase, in seconds.
+    /// Duration of each load phase, in seconds.
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=36_000))]
     pub seconds: u64,
     /// Run a smoke test with few customers.
@@ -55,7 +56,7 @@ pub struct CounterArgs {
     pub json: bool,
 }
 
-/// Throughput, latency and memory growth measured in one phase.
+/// Throughput, latency and memory growth measured in one load phase.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PhaseStats {
     pub(super) count: u64,
@@ -158,7 +159,7 @@ pub(super) struct Login {
     pub(super) token: String,
 }
 
-/// Returns the key seed of the given customer's phone.
+/// Returns the seed from which the keys of customer `number`'s phone are derived.
 pub(super) fn seed(number: usize) -> [u8; 32] {
     let mut seed = [7; 32];
     seed[8..16].copy_from_slice(&(number as u64).to_le_bytes());
@@ -294,7 +295,7 @@ impl Connection {
         self.send("POST", path, token, key, body)
     }
 
-    /// Like [`Connection::post`], for a GET.
+    /// Sends a GET request and returns the response body. Fails unless the status is 200.
     pub(super) fn get(&mut self, path: &str, token: &str) -> Result<Vec<u8>> {
         self.send("GET", path, token, "", "")
     }

@@ -1,6 +1,6 @@
 //! Makes two nodes diverge from a shared data set, by giving each node items that the other lacks.
 //! As on a real phone, each difference builds on the state left by the previous sync. The nodes are
-//! reset only after several rounds.
+//! reset only after several syncs.
 
 use super::world::{Node, Piece, World, Writer};
 use anyhow::{Result, bail};
@@ -31,7 +31,7 @@ impl Mix {
         }
     }
 
-    /// Returns the kind of difference for the differing author at index `at`.
+    /// Returns how the log of the `at`-th differing author differs between the two nodes.
     pub(super) fn kind(self, at: usize) -> Kind {
         match (self, at % 4) {
             (Mix::One, _) => Kind::More(1),
@@ -88,9 +88,9 @@ impl Difference {
 #[derive(Debug)]
 pub struct Pair<'world> {
     world: &'world World,
-    /// The initiator and the responder.
+    /// The two nodes: the initiator of each sync session, then the responder.
     pub nodes: [Node; 2],
-    /// Current heads of the logs that have grown since the start, by author index.
+    /// The latest entry of each log that has grown since the start, by author index.
     grown: BTreeMap<usize, Writer>,
     added: u64,
     newest: u32,
@@ -110,7 +110,7 @@ impl<'world> Pair<'world> {
         Self { world, nodes, grown: BTreeMap::new(), added: 0, newest }
     }
 
-    /// Makes the two nodes differ in `authors` authors.
+    /// Adds log entries so that the logs of `authors` authors differ between the two nodes.
     ///
     /// # Errors
     /// Fails if a node does not store a generated item.
@@ -132,7 +132,8 @@ impl<'world> Pair<'world> {
                     self.append(placement, number, 1 - side, &mut difference)?;
                 }
                 Kind::More(entries) => {
-                    // With only one kind of difference, alternate the side for each author.
+                    // If all differences are of one kind, alternate which node gets the extra
+                    // entries.
                     let side = if mix == Mix::Mixed { side } else { at % 2 };
                     for _ in 0..entries {
                         self.append(placement, number, side, &mut difference)?;
@@ -222,14 +223,15 @@ mod tests {
     use crate::bench::world::Shape;
 
     #[test]
-    fn mixed_difference_has_expected_item_counts() {
+    fn diverging_two_nodes_gives_each_expected_extra_items() {
         let world = World::new(1, 40, Shape { enrolled: true, entries: 2 }).unwrap();
         let mut rng = SeededRng::new(1);
         for placement in [Placement::Scattered, Placement::Recent] {
             let mut pair = Pair::new(&world);
             let difference = pair.differ(Mix::Mixed, placement, 16, &mut rng).unwrap();
-            // Of the 16 authors, 8 have one extra entry on each side, 4 are absent from one side (4
-            // items each), and 4 have five extra entries. The sides alternate.
+            // Of the 16 differing authors, 8 have one extra entry on each node, 4 are absent from
+            // one node (4 items each), and 4 have five extra entries on one node. The two nodes get
+            // equal shares.
             assert_eq!(difference.only.each_ref().map(Vec::len), [8 + 2 * 4 + 2 * 5; 2]);
             let [a, b] = &pair.nodes;
             assert_ne!(a.replica.digest(), b.replica.digest());

@@ -26,21 +26,22 @@ use std::collections::BTreeSet;
 pub const SHAPE: Shape = Shape { enrolled: true, entries: 10 };
 /// PRNG seed for the generated data.
 const SEED: u64 = 3;
-/// Number of entries that each author adds in the grouped measurement.
+/// Number of entries that each author adds when measuring the apply rate of entries grouped by
+/// author.
 const GROUP: u32 = 5;
-/// Maximum number of authors in the grouped measurement.
+/// Maximum number of authors when measuring the apply rate of entries grouped by author.
 const GROUPED_AUTHORS: usize = 2_000;
-/// Maximum number of authors in the scattered measurement, which adds one entry for each.
+/// Maximum number of authors when measuring the apply rate with one new entry per author.
 const SCATTERED_AUTHORS: usize = 10_000;
-/// Number of authors that differ when the device syncs with its copy.
+/// Number of authors whose logs differ when the device syncs with a copy of itself.
 const DIFFERENCE: usize = 10;
 
 /// Maximum startup time, in milliseconds.
 const OPEN_MS_MAX: u64 = 1_000;
-/// Maximum memory of the replica, in bytes. Entry bodies stay on disk.
+/// Maximum memory of the node's replicated state, in bytes. Entry bodies stay on disk.
 const REPLICA_BYTES_MAX: u64 = 64 << 20;
-/// Maximum time to apply entries, in percent of the time to verify them one at a time (90 % of that
-/// rate).
+/// Maximum time to apply log entries, in percent of the time to verify their signatures one at a
+/// time. Equivalent to 90 % of that rate.
 const APPLY_PERCENT_MAX: u64 = 111;
 
 /// Results of the large-store benchmark.
@@ -50,9 +51,9 @@ pub struct Disk {
     pub authors: u64,
     /// Number of log entries in the store.
     pub entries: u64,
-    /// Size of the segment files, in bytes.
+    /// Size of the store's segment (data) files, in bytes.
     pub store_bytes: u64,
-    /// Size of the index, in bytes.
+    /// Size of the store's index, in bytes.
     pub index_bytes: u64,
     /// Time to open the store, in milliseconds.
     pub store_open_ms: u64,
@@ -65,7 +66,7 @@ pub struct Disk {
     pub open_cpu_ms: u64,
     /// Peak heap usage during the first start, in bytes.
     pub open_peak_bytes: u64,
-    /// Memory of the newly opened engine, in bytes. Nearly all of it is the replica.
+    /// Memory of the newly opened node engine, in bytes. Nearly all of it is replicated state.
     pub replica_bytes: u64,
     /// Memory of the engine after applying entries, including cached authors, in bytes.
     pub replica_working_bytes: u64,
@@ -73,23 +74,25 @@ pub struct Disk {
     pub store_memory_bytes: u64,
     /// Resident memory of the whole benchmark process with the store and engine open, in bytes.
     pub process_bytes: u64,
-    /// Time to compute the replica's digest and a salted fingerprint, in microseconds.
+    /// Time to hash the node's records into a digest and a salted fingerprint, in microseconds.
     pub summarise_us: u64,
     /// Signatures verified per second, without batching.
     pub verified_per_second: u64,
     /// Entries decoded, verified and applied per second when grouped by author.
     pub applied_grouped_per_second: u64,
-    /// Apply rate for grouped entries, in percent of the signature verification rate.
+    /// Rate of applying entries that are grouped by author, in percent of the signature
+    /// verification rate.
     pub grouped_percent: u64,
     /// Entries decoded, verified and applied per second when each has a different author.
     pub applied_scattered_per_second: u64,
-    /// Apply rate for scattered entries, in percent of the signature verification rate.
+    /// Rate of applying entries that each have a different author, in percent of the signature
+    /// verification rate.
     pub scattered_percent: u64,
     /// Entries persisted per second. The daemon does this work on a separate thread.
     pub stored_per_second: u64,
-    /// Bytes sent in both directions while syncing with the copy.
+    /// Bytes sent in both directions while the device syncs with a copy of itself.
     pub contact_bytes: u64,
-    /// Peak memory of either sync session, in bytes.
+    /// Peak memory of the sync session on either node, in bytes.
     pub session_bytes: u64,
     /// Number of nodes (0 to 2) that still lack entries after the sync.
     pub unequal: u64,
@@ -240,7 +243,8 @@ fn next_entries(signer: &Signer, numbers: &[usize], each: u32) -> Result<Vec<Vec
     Ok(entries)
 }
 
-/// Times signature verification and applying, alternating between the two for each batch.
+/// Measures the time to verify the signatures of the `fresh` entries and the time to apply them,
+/// alternating between the two for each batch.
 fn apply(device: &mut Device, fresh: &[Vec<u8>]) -> Result<Rate> {
     let network = device.engine().replica().network();
     let mut rate = Rate { entries: fresh.len() as u64, ..Rate::default() };
@@ -270,7 +274,7 @@ mod tests {
     use crate::bench::world::World;
 
     #[test]
-    fn filled_store_reopens_applies_and_syncs() {
+    fn populated_store_reopens_accepts_new_entries_and_syncs() {
         let shape = Shape { entries: 3, ..SHAPE };
         let world = World::new(9, 30, shape).unwrap();
         let signer = Signer::new(9, shape).unwrap();
@@ -292,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn choose_returns_each_author_once() {
+    fn random_author_selection_has_no_duplicates() {
         let mut chosen = choose(500);
         chosen.sort_unstable();
         assert_eq!(chosen, (0..500).collect::<Vec<_>>());

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn linear_axis_has_round_ticks() {
+    fn linear_axis_puts_ticks_at_round_numbers() {
         let marks = |most| Axis::spanning(Scale::Linear, [most].into_iter()).ticks();
         assert_eq!(marks(8), [0, 2, 4, 6, 8]);
         assert_eq!(marks(100), [0, 25, 50, 75, 100]);

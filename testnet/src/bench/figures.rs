@@ -5,7 +5,7 @@
 use super::measure::{Sample, Spread};
 use serde_json::{Map, Value, json};
 
-/// Statistics of one table row, over all seeds.
+/// Statistics of one sync benchmark configuration (one table row), over all random seeds.
 #[derive(Clone, Copy, Debug)]
 pub struct Figures {
     /// Number of samples, one per seed.
@@ -14,30 +14,33 @@ pub struct Figures {
     pub metadata: [Spread; 3],
     /// Total traffic, in bytes.
     pub total: Spread,
-    /// Size of the missing items, in bytes.
+    /// Size of the items that the nodes lacked before the sync, in bytes.
     pub missing: Spread,
-    /// Total traffic in thousandths of the missing items' size. `None` if nothing was missing.
+    /// Ratio of total traffic to the size of the items that the nodes lacked, in thousandths.
+    /// `None` if they lacked nothing.
     pub ratio: Option<Spread>,
-    /// One-way trips until both nodes held every item.
+    /// Number of one-way network trips until both nodes held every item.
     pub half_trips: Spread,
-    /// One-way trips until the first new item arrived.
+    /// Number of one-way network trips until the first new item arrived.
     pub half_trips_first: Option<Spread>,
-    /// CPU time of each node's session, in microseconds.
+    /// CPU time that each node spent in the sync session, in microseconds.
     pub cpu_us: [Spread; 2],
     /// CPU time of both nodes for applying received items, in microseconds.
     pub apply_us: Spread,
-    /// Peak session memory on either node, in bytes.
+    /// Peak memory of the sync session on either node, in bytes.
     pub peak_bytes: Spread,
-    /// Highest number of contacts that any sample needed to converge.
+    /// Highest number of sync sessions that the two nodes needed to converge in any sample.
     pub contacts: u64,
-    /// Largest excess of total traffic over 1.25 times the missing items' size, in bytes.
+    /// Largest amount by which a sample's traffic exceeded 1.25 times the size of the items to
+    /// transfer, in bytes.
     pub(super) above_125: u64,
-    /// Largest excess of total traffic over 1.15 times the missing items' size, in bytes.
+    /// Largest amount by which a sample's traffic exceeded 1.15 times the size of the items to
+    /// transfer, in bytes.
     pub(super) above_115: u64,
 }
 
 impl Figures {
-    /// Aggregates the samples of one row.
+    /// Computes the statistics of one configuration's samples.
     pub fn of(samples: &[Sample]) -> Self {
         let spread = |figure: &dyn Fn(&Sample) -> u64| Spread::of(samples.iter().map(figure));
         let above = |percent: u64| {

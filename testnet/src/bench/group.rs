@@ -15,8 +15,8 @@ const MEMBERS: usize = 20;
 /// Number of bills, and number of edits per bill.
 const BILLS: (usize, usize) = (40, 25);
 
-/// JavaScript that opens a stored group and times merging a sync response until the group can be
-/// saved and shown. Returns the median of seven runs.
+/// JavaScript that opens a stored bill-splitting group and times merging a sync response, until the
+/// group can be saved and shown. Returns the median of seven runs.
 const MERGE_SCRIPT: &str = "return (async () => {
     const { call } = await import('/page/call.js');
     const { exports } = (await WebAssembly.instantiateStreaming(fetch('/page/groups/groups.wasm'))).instance;
@@ -32,13 +32,13 @@ const MERGE_SCRIPT: &str = "return (async () => {
     return Math.ceil(times.sort((one, other) => one - other)[3]);
 })()";
 
-/// Fixture for a large group: its saved states on several phones, and a sync response containing
-/// every edit.
+/// Fixture for a large bill-splitting group: its saved states on several phones, and a sync
+/// response containing every edit.
 #[derive(Debug)]
 pub struct Large {
     /// Saved state of a phone that has all the bills.
     pub whole: Vec<u8>,
-    /// Named states that are out of date: `next` lacks the last edit, `crossed` also has a
+    /// Out-of-date copies of the group, by name: `next` lacks the last edit, `crossed` also has a
     /// concurrent edit, and `away` lacks all the other members' bills.
     behind: [(&'static str, Vec<u8>); 3],
     answer: Vec<u8>,
@@ -129,8 +129,8 @@ impl Large {
         })
     }
 
-    /// Returns the time that the browser takes to merge into each out-of-date state, in
-    /// milliseconds.
+    /// Returns the time that the browser takes to merge all edits into each out-of-date copy of the
+    /// group, in milliseconds.
     ///
     /// # Errors
     /// Fails if the script fails or merges nothing.

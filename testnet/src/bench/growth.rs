@@ -9,15 +9,16 @@ use super::world::{Shape, World};
 use crate::town::progress::Progress;
 use anyhow::Result;
 
-/// Maximum number of seeds per row. A few are enough to show the trend.
+/// Maximum number of random seeds per configuration. A few are enough to show the trend.
 const SEEDS: u64 = 5;
 const _: () = assert!(SEEDS <= SEEDS_PER_WORLD);
 /// Minimal records per author, so that the largest data set fits in memory.
 const SHAPE: Shape = Shape { enrolled: false, entries: 1 };
-/// Number of differing authors in the series that varies the total.
+/// Number of authors whose logs differ while the total number of authors is varied.
 pub const DIFFERENCE: usize = 10;
 
-/// Measures both series: growing total, and growing difference.
+/// Measures sync cost as the total number of authors grows, and as the number of differing authors
+/// grows.
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
@@ -34,8 +35,8 @@ pub(super) fn run(options: &Options, facts: &mut Results, progress: &Progress) -
     for authors in sizes(options.authors) {
         progress.say(&format!("signing for {authors} authors"));
         let mut world = World::new(6, authors, SHAPE)?;
-        // Only two copies of the largest data set fit in memory, so move its node out instead of
-        // cloning it. It is used for a single pair.
+        // Only two copies of the largest data set fit in memory, so move the populated node out of
+        // the fixture instead of cloning it. That data set is measured with only one pair of nodes.
         let start = if authors > options.authors { Some(world.take_base()?) } else { None };
         let row = measure(&world, start, &spec("set grows", DIFFERENCE), progress)?;
         facts.check_row(&row);

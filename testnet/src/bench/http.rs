@@ -22,19 +22,21 @@ use tokio::runtime::Runtime;
 /// Options for the HTTP comparison benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct HttpArgs {
-    /// The `hundi-gateway` binary to compare with. Defaults to this build, which shows the noise.
+    /// The `hundi-gateway` binary to compare with. Defaults to this build, which shows the
+    /// measurement noise.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
     /// Number of customers, and of event subscribers.
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = value_parser!(u16).range(2..))]
     customers: u16,
-    /// Number of rounds. The report gives their medians.
+    /// Number of times to repeat each measurement. The report gives the medians.
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = value_parser!(u8).range(1..))]
     rounds: u8,
-    /// Duration of each case in a round, in seconds.
+    /// Duration of each measurement, in seconds.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = value_parser!(u64).range(1..=3_600))]
     seconds: u64,
-    /// Directory for the mirror, to put it on another disk. Defaults to the journal's disk.
+    /// Directory for the journal's mirror copy, to put it on another disk. Defaults to the
+    /// journal's disk.
     #[arg(long, value_name = "DIR")]
     mirror_dir: Option<PathBuf>,
     /// Print exactly one JSON object on standard output instead of the table.

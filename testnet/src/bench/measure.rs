@@ -54,8 +54,8 @@ pub struct Meter {
 }
 
 impl Meter {
-    /// Runs `work` and charges its CPU time and memory to `side`. `output_bytes` returns the size
-    /// of the result's outgoing data, which no longer counts as that side's memory.
+    /// Runs `work` and attributes its CPU time and memory to node `side`. `output_bytes` returns
+    /// the size of the result's outgoing data, which does not count as that node's memory.
     pub fn run<T>(
         &mut self,
         side: usize,
@@ -83,16 +83,16 @@ pub struct Sample {
     pub sent: [u64; 2],
     /// Encoded size of the sent items that were new to the receiver, in bytes, indexed by sender.
     pub items: [u64; 2],
-    /// One-way trips until both nodes held every item or, if they were identical, until both had
-    /// confirmed it.
+    /// Number of one-way network trips until both nodes held every item or, if they were identical,
+    /// until both had confirmed it.
     pub half_trips: u64,
-    /// One-way trips until the first missing item arrived.
+    /// Number of one-way network trips until the first missing item arrived.
     pub half_trips_first: Option<u64>,
-    /// CPU time and memory of the sessions.
+    /// CPU time and memory that each node used for the sync sessions.
     pub meter: Meter,
     /// CPU time for verifying and applying received items, in nanoseconds, indexed by receiver.
     pub apply_ns: [u64; 2],
-    /// Number of contacts (sync sessions) needed.
+    /// Number of sync sessions that the nodes needed to converge.
     pub contacts: u64,
 }
 
@@ -112,7 +112,7 @@ impl Sample {
         self.items[0] + self.items[1]
     }
 
-    /// Returns the combined cost of this contact followed by `next`.
+    /// Returns the combined cost of this sync session followed by `next`.
     pub fn and(&self, next: &Self) -> Self {
         let add = |a: [u64; 2], b: [u64; 2]| [a[0] + b[0], a[1] + b[1]];
         let most = |a: [u64; 2], b: [u64; 2]| [a[0].max(b[0]), a[1].max(b[1])];
@@ -132,8 +132,8 @@ impl Sample {
         }
     }
 
-    /// Returns the total traffic in thousandths of the missing items' size, or `None` if nothing
-    /// was missing.
+    /// Returns the ratio of total traffic to the size of the items that the nodes lacked, in
+    /// thousandths. Returns `None` if they lacked nothing.
     pub fn ratio_thousandths(&self) -> Option<u64> {
         (self.total() * 1_000).checked_div(self.missing())
     }
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn meter_charges_only_running_side() {
+    fn meter_attributes_cpu_time_only_to_running_node() {
         let mut meter = Meter::default();
         let work = || std::hint::black_box((0..2_000_000u64).fold(1, |a, b| a ^ b.wrapping_mul(a)));
         meter.run(1, work, |_| 0);

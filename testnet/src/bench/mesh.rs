@@ -37,22 +37,23 @@ const BYTES_PER_PAYMENT_MAX: u64 = 5_000;
 /// requires steady traffic.
 const GROWTH_PERCENT_MAX: u64 = 10;
 
-/// A phone on mobile data connects every half hour.
+/// Number of half-hour time slots per day. A phone on mobile data connects once per slot.
 const SLOTS_PER_DAY: u32 = 48;
-/// Time slots between a customer's payments: each pays, and so renews the offline limit, twice a
-/// day.
+/// Number of half-hour slots between a customer's payments. Each customer pays, and so renews their
+/// offline limit, twice a day.
 const SLOTS_PER_PAYMENT: u32 = SLOTS_PER_DAY / 2;
 const LIMIT_MINOR: u64 = 128_000;
-/// The value of one whole spending grant, so that each payment triggers a renewal.
+/// Amount of each payment, in minor units. It uses up a whole spending grant, so that the bank must
+/// issue a new one.
 const PAYMENT_MINOR: u64 = LIMIT_MINOR / 2;
-/// Number of warm-up payments per measured device. A bank checkpoint lists a device's last 64
-/// entries, so this makes checkpoints as large as a long-time customer's.
+/// Number of warm-up payments per measured device. The bank's signed statement (checkpoint) lists a
+/// device's last 64 entries, so this makes it as large as a long-time customer's.
 const HISTORY_PAYMENTS: u64 = 64;
-/// Number of web wallets that pay while the gateway's output per payment is measured.
+/// Number of web wallets that pay while the gateway's outgoing traffic per payment is measured.
 const PAYING_WALLETS: usize = 4;
-/// Number of web wallets connected while the gateway's output per payment is measured.
+/// Number of web wallets connected while the gateway's outgoing traffic per payment is measured.
 const CONNECTED_WALLETS: usize = 64;
-/// Timeout for each wait. Only a stuck run reaches it.
+/// Timeout for each wait on a device or the gateway. Only a stuck run reaches it.
 const TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// A mesh benchmark case.
@@ -67,7 +68,8 @@ pub enum Case {
     Scale,
     /// One phone's storage and radio traffic, in villages of 200 and 2,000 phones.
     Village,
-    /// Payees' losses in a simulated district, with per-village and with full replication.
+    /// Payees' losses in a simulated district, when phones replicate only their village's records
+    /// or all records.
     District,
 }
 
@@ -78,8 +80,8 @@ pub struct MeshArgs {
     /// Number of customers in each bank.
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1_000, 10_000, 100_000], value_parser = value_parser!(u32).range(20..=5_000_000))]
     pub customers: Vec<u32>,
-    /// Maximum number of customers who pay and renew. The rest only have an offline limit and may
-    /// be frozen.
+    /// Maximum number of customers who make payments. The rest only hold an offline limit, and
+    /// their phones may be frozen.
     #[arg(long, value_name = "N", default_value_t = 2_000)]
     pub active: u32,
     /// Simulated days, from which a month is extrapolated.
@@ -102,8 +104,8 @@ pub struct MeshArgs {
     pub json: bool,
 }
 
-/// Traffic results for one bank size. Byte counts are TCP payload in both directions; a figure that
-/// names no device is the worse of the two.
+/// Traffic results for one bank size. Byte counts are TCP payload in both directions. Unless a
+/// field names a device, it is the higher of the Android app's and the web wallet's.
 #[derive(Debug, Serialize)]
 struct TrafficStats {
     customers: u32,
@@ -236,16 +238,17 @@ fn exchange_payments(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()>
             Ok(payments.iter().all(|it| app.is_settled(it) && wallet.is_settled(it)))
         })?;
     }
-    // The bank stops renewing in advance once a device has many unexpired grants, so wait for only
-    // one grant.
+    // The bank stops issuing spending grants in advance once a device has many unexpired ones, so
+    // wait for only one new grant.
     wait_until("a limit is renewed", || {
         wallet.serve().and_then(|()| Ok(wallet.left_minor()? >= PAYMENT_MINOR))
     })?;
     app.await_disconnect(|| wallet.serve())
 }
 
-/// Connects new wallets, some of which pay. Returns the gateway's output per payment without and
-/// with a renewal, and the fewest freezes that a wallet knew after its first session.
+/// Connects new wallets, some of which pay. Returns the bytes that the gateway sends per payment,
+/// without and with a grant renewal, and the lowest number of freezes that any wallet held after
+/// its first sync.
 fn measure_fan_out(bank: &Bank) -> Result<([u64; 2], u64)> {
     let (meter, mut wallets, mut known) = (Meter::start(bank.public)?, Vec::new(), u64::MAX);
     for number in 0..CONNECTED_WALLETS {

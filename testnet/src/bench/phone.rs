@@ -16,11 +16,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Instant;
 
-/// Number of samples per latency. The median is reported.
+/// Number of samples of each latency measurement. The median is reported.
 const ROUNDS: usize = 5;
 /// CPU throttling factor that models a cheap phone.
 const CPU_SLOWDOWN: u32 = 6;
-/// Upper limit for each measurement.
+/// Upper limit for each measurement, by name. The name's suffix gives the unit.
 const TARGETS: [(&str, u64); 10] = [
     ("core_kb", 300),
     ("first_load_kb", 450),
@@ -93,8 +93,8 @@ pub fn run() -> Result<Report> {
         heard?;
         [&ravi, &asha].into_iter().try_for_each(|phone| connect_boxes(phone, &[]))?;
     }
-    // Measure merging last, because the browser keeps compiling the module in the background
-    // afterwards.
+    // Measure the merging of group bills last, because the browser keeps compiling that WebAssembly
+    // module in the background afterwards.
     for (ending, rate) in [("", 1), ("_slow", CPU_SLOWDOWN)] {
         ravi.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
         let merged = large.merge(&ravi)?.into_iter();
@@ -108,8 +108,8 @@ pub fn run() -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms, ..Report::default() })
 }
 
-/// Returns the Brotli-compressed sizes, in kilobytes, of the WebAssembly core, the whole wallet,
-/// and the lazily loaded groups feature.
+/// Returns the Brotli-compressed sizes, in kilobytes, of the WebAssembly engine, the whole wallet,
+/// and the lazily loaded bill-splitting feature.
 fn sizes(page: &Path) -> Result<[u64; 3]> {
     let [mut core, mut all, mut groups] = [0; 3];
     let mut folders = vec![page.to_owned()];
@@ -134,7 +134,8 @@ fn sizes(page: &Path) -> Result<[u64; 3]> {
     Ok([core, all, groups].map(|bytes: u64| bytes.div_ceil(1024)))
 }
 
-/// Kilobytes that a new phone has downloaded when it shows its first screen, without HTTP headers.
+/// Returns the kilobytes that a new phone has downloaded when it shows its first screen, excluding
+/// HTTP headers.
 fn first_load_kb(window: &Window<'_>) -> Result<u64> {
     // The worker's downloads are missing from the page's timeline, so they are added by name.
     let script = r#"return (async () => {

@@ -10,7 +10,8 @@ const LINES: [(&str, &str); 2] = [("hundi", "#0b6e4f"), ("at least", "#777777")]
 /// Selects a panel's y value from a row's statistics.
 type Pick = fn(&Figures) -> u64;
 
-/// Renders the two series of the `growth` case as SVG.
+/// Renders an SVG plot of sync cost against the total number of authors, and against the number
+/// that differ.
 pub fn svg(rows: &[Row]) -> String {
     let metadata: Pick = |figures| figures.metadata[2].p50;
     let cpu: Pick = |figures| figures.cpu_us[0].p50 + figures.cpu_us[1].p50;

@@ -25,7 +25,7 @@ const SYNC_MINUTES: [u32; 2] = [30, 240];
 #[derive(Clone, Copy, Debug, Args)]
 #[non_exhaustive]
 pub struct ReleasesArgs {
-    /// Number of runs for each mix of releases.
+    /// Number of simulator runs for each combination of old and new software releases.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=10_000))]
     pub seeds: u64,
     /// Print exactly one JSON object on standard output instead of the table.

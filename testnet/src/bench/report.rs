@@ -14,14 +14,16 @@ use serde_json::{Value, json};
 const EQUAL_BYTES_MAX: u64 = 16;
 /// Maximum protocol overhead to reconcile ten differing authors, in bytes.
 const TEN_METADATA_BYTES_MAX: u64 = 1_024;
-/// Maximum one-way trips to reconcile ten differing authors, if the initiator already knows that
-/// the nodes differ.
+/// Maximum number of one-way network trips to sync ten differing authors, if the initiator already
+/// knows that the nodes differ.
 const TEN_HALF_TRIPS_MAX: u64 = 4;
-/// Fixed allowance, in bytes, on top of the traffic limit proportional to the missing items.
+/// Traffic allowed per sync, in bytes, in addition to the limit that is proportional to the size of
+/// the missing items.
 const TOTAL_SLACK_BYTES: u64 = 1_024;
-/// Fixed allowance per short contact, in bytes, on top of the limit proportional to the payload.
+/// Traffic allowed per short sync session, in bytes, in addition to the limit that is proportional
+/// to the payload.
 const WALK_CONTACT_SLACK_BYTES: u64 = 2_048;
-/// Maximum total traffic of a series of short contacts, in percent of the payload.
+/// Maximum total traffic of a series of short sync sessions, in percent of the payload.
 const WALK_PERCENT_MAX: u64 = 110;
 /// Maximum memory of a sync session, in bytes.
 pub(super) const SESSION_BYTES_MAX: u64 = 1 << 20;
@@ -40,7 +42,7 @@ const COLUMNS: [&str; 12] = [
     "ratio_to_missing as ratio",
     "peak_session_bytes as memory",
 ];
-/// Columns of the "Short contacts" table.
+/// Columns of the table of sync sessions that are too short to finish.
 const WALK_COLUMNS: [&str; 7] = [
     "name",
     "contact_bytes as bytes each time",
@@ -60,9 +62,9 @@ pub struct Row {
     pub authors: u64,
     /// Number of authors whose logs differ.
     pub difference: u64,
-    /// Kinds of difference between the logs.
+    /// The ways in which the two nodes' copies of those logs differ.
     pub mix: Mix,
-    /// Strategy that chose the differing authors.
+    /// How the authors with differing logs were chosen: at random or by recent activity.
     pub placement: Placement,
     /// Whether the initiator knew in advance that the nodes differ.
     pub opening: Opening,
@@ -71,7 +73,7 @@ pub struct Row {
     /// Number of runs in which the nodes did not converge, or the new items received did not match
     /// those missing.
     pub unequal: u64,
-    /// Session costs, aggregated over all seeds.
+    /// Traffic, time and memory of the sync sessions, aggregated over all random seeds.
     pub figures: Figures,
 }
 
@@ -107,25 +109,26 @@ impl Row {
     }
 }
 
-/// Results of a series of contacts that are each too short for a full sync.
+/// Results of a series of contacts (sync sessions) that are each too short for a full sync.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct ContactSeries {
     /// Name of the benchmark case.
     pub name: &'static str,
     /// Number of differing authors, or 0 if the case does not set it.
     pub difference: u64,
-    /// Number of entries that both ends must hold, or 0 if the case does not set it.
+    /// Number of log entries that both nodes must end up with, or 0 if the benchmark case does not
+    /// set it.
     pub entries: u64,
-    /// Byte budget of each contact.
+    /// Maximum number of bytes that each sync session may transfer.
     pub contact_bytes: u64,
-    /// Number of contacts made.
+    /// Number of sync sessions in the series.
     pub contacts: u64,
-    /// Number of contacts that transferred no new item, including a final one with nothing left to
-    /// send.
+    /// Number of sync sessions that transferred no new item, including a final one with nothing
+    /// left to send.
     pub fruitless: u64,
-    /// Number of consecutive contacts without a new item at the end of the series.
+    /// Number of consecutive sync sessions without a new item at the end of the series.
     pub fruitless_in_a_row: u64,
-    /// Total traffic of all contacts, in bytes.
+    /// Total traffic of all sync sessions, in bytes.
     pub total_bytes: u64,
     /// Encoded size of the items that were new to their receiver, in bytes.
     pub payload_bytes: u64,
@@ -133,7 +136,7 @@ pub(crate) struct ContactSeries {
     pub items: u64,
     /// Peak memory of any session, in bytes.
     pub peak_session_bytes: u64,
-    /// Whether both ends hold every item.
+    /// Whether both nodes ended up with every item.
     pub converged: bool,
 }
 
@@ -164,9 +167,9 @@ pub(super) struct Results {
     quick: bool,
     /// Rows of the "Sessions" table, in order.
     pub rows: Vec<Row>,
-    /// Rows of the "Short contacts" table, in order.
+    /// Results of each series of sync sessions that are too short to finish, in table order.
     pub walks: Vec<ContactSeries>,
-    /// Results of the large-store case, if it ran.
+    /// Results of the benchmark of a large on-disk store, if it ran.
     pub disk: Option<Disk>,
     /// The targets checked so far, with their outcomes.
     pub expectations: Expectations,
@@ -193,7 +196,8 @@ impl Results {
         self.expectations.at_most(name, row.figures.peak_bytes.max, SESSION_BYTES_MAX);
     }
 
-    /// Checks the traffic and round-trip targets for a row of the `sets` case.
+    /// Checks the traffic and round-trip targets for one configuration of the `sets` case (two
+    /// nodes that differ in a given number of authors).
     pub(super) fn check_set_row(&mut self, row: &Row) {
         self.check_row(row);
         let name = row.name();
@@ -222,13 +226,13 @@ impl Results {
         }
     }
 
-    /// Checks the targets for a series of short contacts.
+    /// Checks the convergence and traffic targets for a series of short sync sessions.
     pub(super) fn check_series(&mut self, walk: &ContactSeries) {
         let name = walk.name;
         let lost = format!("{name}: ends that do not hold everything");
         self.expectations.at_most(lost, u64::from(!walk.converged), 0);
-        // Allow one useless contact: the phone may visit a village that already has everything it
-        // carries.
+        // Allow one sync session without progress: the travelling phone may visit a village that
+        // already has everything it carries.
         let in_vain = u64::from(walk.entries > 0);
         self.expectations.at_most(
             format!("{name}: contacts without gain"),
@@ -280,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn missed_row_targets_are_reported() {
+    fn exceeded_traffic_or_round_trip_targets_are_reported() {
         let sample = |metadata: u64, half_trips| Sample {
             sent: [1_000, 1_000 + metadata],
             items: [1_000, 1_000],
@@ -320,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn lossy_or_wasteful_series_is_reported() {
+    fn short_syncs_that_lose_items_or_waste_traffic_fail() {
         let good = ContactSeries {
             entries: 10,
             contacts: 2,

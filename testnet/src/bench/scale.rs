@@ -18,13 +18,14 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Maximum cost at the large bank, in percent of the cost at the small one.
+/// Maximum time or resource usage at the large bank, in percent of that at the small bank.
 const GROWTH_PERCENT_MAX: u64 = 150;
 /// Extra memory allowed for backing up the large bank, in kilobytes, to cover caches filling up.
 const BACKUP_SLACK_KB: u64 = 32 << 10;
 /// Requests of each kind per customer. Stays below the rate limit for payee look-ups.
 const ROUNDS_PER_LOGIN: usize = 25;
-/// Number of open voucher batches (sheets), which is the length of the voucher list.
+/// Number of open voucher batches at each bank, and so the length of the voucher list that is
+/// timed.
 const OPEN_SHEETS: usize = 20;
 
 /// Options for the scaling benchmark.
@@ -132,8 +133,8 @@ impl Bank {
         Ok(Self { gateway, people, logins, customers, _dir: dir })
     }
 
-    /// Times a payment, the voucher list and a payee look-up, in microseconds. Each round uses a
-    /// different payee.
+    /// Times one payment, one voucher list request and one payee look-up, in microseconds. Each
+    /// value of `round` selects a different payee.
     fn round(&self, round: u32, people: &mut Connection) -> Result<[u64; 3]> {
         let (staff, token) =
             (self.gateway.client(), &self.logins[round as usize / ROUNDS_PER_LOGIN].token);

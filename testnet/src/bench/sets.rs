@@ -14,15 +14,16 @@ use crate::town::progress::Progress;
 use anyhow::Result;
 use hundi_seeded::SeededRng;
 
-/// Number of seeds run on one pair of nodes before it is reset. Each seed can add five entries to
-/// an author, and this many still fit in the author's entry window.
+/// Number of random seeds run on one pair of nodes before it is reset. Each seed can add five
+/// entries to an author's log, and the total must stay within the 64 unsettled entries that nodes
+/// relay.
 pub(super) const SEEDS_PER_WORLD: u64 = 10;
-/// Number of contacts after which two nodes count as having failed to converge.
+/// Number of sync sessions after which two nodes count as having failed to converge.
 const CONTACTS_MAX: u64 = 8;
 /// Initial records per author.
 pub(super) const SHAPE: Shape = Shape { enrolled: true, entries: 2 };
 
-/// Parameters of one table row.
+/// Parameters of one benchmark configuration (one row of the results table).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Spec {
     pub(super) case: &'static str,
@@ -33,7 +34,7 @@ pub(super) struct Spec {
     pub(super) seeds: u64,
 }
 
-/// Runs the `sets` case.
+/// Measures syncing two nodes that differ in a given number of authors (the `sets` case).
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
@@ -66,15 +67,16 @@ fn specs(options: &Options) -> Vec<Spec> {
             add(difference, mix, Placement::Scattered, Opening::Advertised);
         }
     }
-    // Without an advertised fingerprint, syncing takes half a round trip longer.
+    // Also measure an initiator that does not know in advance whether the nodes differ, which costs
+    // half a round trip more.
     for difference in differences() {
         add(difference, Mix::Mixed, Placement::Scattered, Opening::Blind);
     }
     specs
 }
 
-/// Measures one row. The first pair of nodes is built from `start` if given, otherwise cloned from
-/// `world`.
+/// Measures one configuration over all its seeds. The first pair of nodes is built from `start` if
+/// given, otherwise cloned from `world`.
 ///
 /// # Errors
 /// Fails if a step fails, or on interruption.
@@ -119,8 +121,8 @@ pub(super) fn measure(
     Ok(row)
 }
 
-/// Syncs a pair until its digests match, which should take one contact. Returns the total cost and
-/// whether the nodes converged.
+/// Syncs two nodes until their digests match, which should take one session. Returns the total cost
+/// and whether the nodes converged.
 fn sync_until_equal(pair: &mut Pair<'_>, opening: Opening, seed: u64) -> Result<(Sample, bool)> {
     let mut sum: Option<Sample> = None;
     for contact in 0..CONTACTS_MAX {

@@ -49,8 +49,8 @@ const BATCHES_QUICK: [usize; 3] = [1, 64, 512];
 const CLIENTS: usize = 32;
 /// Target number of payments in flight. Large batches reach it with fewer clients.
 const IN_FLIGHT_PAYMENTS: usize = 2_048;
-/// Minimum number of clients to fill the pipeline: one batch each being decoded, prepared and
-/// decided, and one queued.
+/// Minimum number of clients that keeps the settlement pipeline full: one batch in each of its
+/// three stages, and one queued.
 const CLIENTS_MIN: usize = 4;
 /// Duration of one measurement, unless the payments run out first.
 const ROW_DURATION: Duration = Duration::from_secs(8);
@@ -60,15 +60,19 @@ const ROW_DURATION_QUICK: Duration = Duration::from_secs(2);
 const UNTIL_DONE: Duration = Duration::from_secs(86_400);
 /// Batch sizes for the latency measurement at half of peak throughput.
 const HALF_LOAD_BATCHES: [usize; 2] = [1, 64];
-/// Number of half-load rounds per batch size: (default, with `--quick`).
+/// Number of latency measurements at half of peak throughput, per batch size: (default, with
+/// `--quick`).
 const HALF_LOAD_ROUNDS: (usize, usize) = (3, 1);
-/// Batch size in the `growth` case: the most that a gateway accepts in one request.
+/// Payments per batch when measuring throughput on a growing journal: the most that a gateway
+/// accepts in one request.
 const GROWTH_BATCH: usize = 1_024;
-/// Final number of payments in the `growth` case: (default, with `--quick`).
+/// Final number of payments when measuring throughput on a growing journal: (default, with
+/// `--quick`).
 const GROWTH_PAYMENTS: (usize, usize) = (10_000_000, 2_000);
-/// Payments per step of the `growth` case: (default, with `--quick`).
+/// Payments added per step when measuring throughput on a growing journal: (default, with
+/// `--quick`).
 const GROWTH_STEP: (usize, usize) = (100_000, 200);
-/// Batch size in the `postgres` case: (default, with `--quick`).
+/// Payments per batch when measuring on PostgreSQL: (default, with `--quick`).
 const POSTGRES_BATCH: (usize, usize) = (1_000, 100);
 /// Configurations to profile: (batch size, number of batches).
 const PROFILES: [(usize, usize); 2] = [(64, 64), (4_096, 4)];
@@ -84,11 +88,12 @@ pub enum Case {
     Batches,
     /// Latency of single payments, and at half of peak throughput. Also runs `batches`.
     Latency,
-    /// Posting throughput for verified, decrypted payments, including to a single hot account.
+    /// Bookkeeping throughput for already verified and decrypted payments, including to a single
+    /// hot account.
     Postings,
     /// Throughput as the journal grows to ten million payments.
     Growth,
-    /// The engine in PostgreSQL with 1, 2 and 4 gateways, and their lock and CPU time.
+    /// Throughput on PostgreSQL with 1, 2 and 4 gateways, and their lock and CPU time.
     Postgres,
     /// Breakdown of the time per payment.
     Profile,
@@ -196,8 +201,8 @@ pub(super) fn single_submissions_per_s(authors: usize) -> Result<u64> {
     Ok(load::closed_loop(&engine, &world.items, measured, (1, CLIENTS), ROW_DURATION)?.per_s())
 }
 
-/// Starts an engine and submits each payer's first payment, which warms its cache of shared
-/// secrets.
+/// Starts a settlement engine and submits each payer's first payment, which warms the engine's
+/// cache of ECDH shared secrets.
 fn warm_engine(world: &World, dir: &Path) -> Result<Engine> {
     let (engine, known) = (Engine::start(world, dir, true)?, world.authors.len());
     for first in (0..known).step_by(ITEMS_PER_SUBMISSION_MAX) {
@@ -230,7 +235,8 @@ impl Run<'_> {
         if self.args.quick { ROW_DURATION_QUICK } else { ROW_DURATION }
     }
 
-    /// Samples the hardware limits once. Called between the other measurements.
+    /// Measures the machine's signature verification and fsync rates once. Called between the other
+    /// measurements.
     fn ceiling(&mut self) -> Result<()> {
         if self.args.runs(Case::Ceiling) {
             self.rounds.push(Round::measure(self.world, self.dir)?);
@@ -344,8 +350,8 @@ impl Run<'_> {
         let (mut items, mut settled) = (Arc::default(), 0);
         while settled < most {
             let plan = self.world.fixed_payee_plan(settled, part, false);
-            // Free the previous payments and sign the next in one call, so that each step waits
-            // only once for the engine to go idle.
+            // Free the previous payments and sign the next ones in a single call, because each call
+            // first waits for the engine to go idle.
             items = engine.run_unmetered(|| {
                 drop(items);
                 signers.sign(&plan).map(|(items, _)| Arc::new(items))
@@ -373,7 +379,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Stops an engine, and checks that its audit finds exactly the `answered` payments.
+    /// Stops an engine, and checks that its store contains exactly `answered` settled payments and
+    /// passes an audit.
     fn stop_and_audit(&mut self, engine: Engine, answered: u64) -> Result<StoreAudit> {
         let ended = engine.stop_and_audit(self.world)?;
         self.facts.record_audit(&ended, answered);

@@ -1,6 +1,6 @@
-//! Benchmarks syncing over contacts that are each too short to finish: a phone that travels between
-//! two villages, and two very different nodes that connect repeatedly. Checks that every contact
-//! makes progress and nothing is lost, and measures the total overhead.
+//! Benchmarks syncing over contacts (brief connections) that are each too short to finish: a phone
+//! that travels between two villages, and two very different nodes that connect repeatedly. Checks
+//! that every contact makes progress and nothing is lost, and measures the total overhead.
 
 use super::Options;
 use super::contact::{Contact, Opening, meet};
@@ -13,14 +13,14 @@ use crate::town::progress::Progress;
 use anyhow::Result;
 use hundi_seeded::SeededRng;
 
-/// Byte budget of a 3-second contact at 15 kB/s, both directions combined.
+/// Bytes that a 3-second connection at 15 kB/s can transfer, both directions combined.
 pub const WALK_CONTACT_BYTES: u64 = 3 * 15_000;
-/// Byte budget of a short contact, both directions combined.
+/// Maximum bytes transferred in one short sync session, both directions combined.
 pub const SHORT_CONTACT_BYTES: u64 = 10 * 1024;
-/// Number of consecutive contacts without progress after which a series is abandoned.
+/// Number of consecutive sync sessions without progress after which the benchmark gives up.
 const STALLED_CONTACTS_MAX: u64 = 16;
 
-/// Returns a distinct handshake hash for each seed and contact number.
+/// Returns a distinct fake handshake hash for each seed and sync session number.
 pub(super) fn handshake(seed: u64, contact: u64) -> [u8; 32] {
     let mut hash = [0; 32];
     hash[..8].copy_from_slice(&seed.to_le_bytes());

@@ -33,9 +33,11 @@ const LIMIT_MINOR: u64 = 1_000_000;
 /// The records that each generated author starts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// Whether each author has a zero-limit enrolment grant in addition to its spending grant.
+    /// Whether each author also has an enrolment grant: a certificate with a zero limit that
+    /// registers its key.
     pub enrolled: bool,
-    /// Number of log entries, from 1 to 64, the most that relays carry without a bank checkpoint.
+    /// Number of log entries per author, from 1 to 64. Nodes relay at most 64 of an author's
+    /// unsettled entries.
     pub entries: u32,
 }
 
@@ -48,7 +50,7 @@ pub struct Piece {
     pub bytes: Vec<u8>,
 }
 
-/// An author and the head of its log.
+/// An author, with the sequence number and hash of the latest entry in its log.
 #[derive(Clone, Debug)]
 pub struct Writer {
     /// The author's identity: home bank and signing key.

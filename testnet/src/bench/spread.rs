@@ -35,14 +35,14 @@ pub enum Case {
     Ble,
     /// 200 phones that connect for only seconds at a time.
     Meetings,
-    /// A double spender in isolated partitions.
+    /// Losses to a double spender who pays in several disconnected parts of the network.
     Loss,
 }
 
 /// Options for the propagation benchmark.
 #[derive(Clone, Debug, Args)]
 pub struct SpreadArgs {
-    /// Number of seeds per row. Rows with 1,000 phones use a fifth as many.
+    /// Number of random seeds per configuration. Those with 1,000 phones use a fifth as many.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub seeds: u64,
     /// Run a small smoke test that takes seconds.

@@ -25,11 +25,11 @@ use std::time::Instant;
 const PHONES_PER_VILLAGE: u32 = 200;
 /// Approximate number of authors whose payments each phone relays in a large mesh.
 const SCOPE_AUTHORS: u32 = 128;
-/// Phone count from which each phone relays only a shard of the authors, as in the simulator's
-/// default scenarios. Smaller meshes replicate everything.
+/// Number of phones from which each phone relays the payments of only a subset of authors, as in
+/// the simulator's default scenarios. Smaller networks replicate everything.
 const SCOPED_FROM: u32 = 1_000;
-/// Phone count above which the final recovery phase is skipped. That phase connects all phones into
-/// one network, so its cost is not representative of villages.
+/// Number of phones above which the simulator's final fault-free phase is skipped. That phase
+/// connects all phones into one network, so its cost is not representative of villages.
 const RECOVERY_NODES_MAX: u32 = 200;
 
 /// Options for the simulator cost benchmark.

@@ -96,7 +96,7 @@ pub struct World {
     pub signer: Signer,
     /// A node that holds every record.
     pub base: Node,
-    /// Every author's log head, indexed by author number.
+    /// Each author with the latest entry of its log, indexed by author number.
     pub writers: Vec<Writer>,
     /// Author numbers sorted by their newest record, oldest first.
     pub by_time: Vec<usize>,
@@ -173,7 +173,7 @@ impl World {
         self.by_time.last().map_or(START, |at| self.writers[*at].time)
     }
 
-    /// Returns an author's items from the base node's store, grants first.
+    /// Returns an author's grants, then its log entries, from the fully populated node's store.
     pub fn pieces_of(&self, author: &AuthorId) -> impl Iterator<Item = (&Key, &Vec<u8>)> {
         author_items(&self.base.shelf.base, author)
     }

@@ -16,8 +16,9 @@ const ATT_BYTES: usize = 3;
 const VALUE_BYTES_MAX: usize = 510;
 /// Size of the longest response message, in bytes: a receipt that includes the payee's key.
 const RESPONSE_BYTES: usize = 243;
-/// Sizes of a single-grant payment offer, as (payee already knows payer and bank, bytes).
-/// `docs/protocol/ble.md` derives them from the protocol's test vectors.
+/// Sizes of a payment plus the records needed to verify it, as (whether the payee already has the
+/// payer's and bank's records, bytes). `docs/protocol/ble.md` derives them from the protocol's test
+/// vectors.
 const OFFERS: [(bool, usize); 2] = [(true, 898), (false, 1_496)];
 
 /// Bluetooth cost of sending one offer (a payment with the records needed to verify it).
@@ -25,9 +26,9 @@ const OFFERS: [(bool, usize); 2] = [(true, 898), (false, 1_496)];
 pub struct Offer {
     /// Whether the payee already has the records of the payer and its bank.
     pub payee_knows: bool,
-    /// Size of the offer, in bytes.
+    /// Size of the payment and its accompanying records, in bytes.
     pub bytes: usize,
-    /// ATT writes needed for the offer, as (MTU, count).
+    /// ATT writes needed to send the payment, as (MTU, count).
     pub writes: Vec<(usize, usize)>,
     /// ATT notifications needed for the response, as (MTU, count).
     pub notifications: Vec<(usize, usize)>,
@@ -35,7 +36,7 @@ pub struct Offer {
     pub round_trips: usize,
 }
 
-/// Counts the cost of each offer size at each MTU.
+/// Counts the Bluetooth operations needed for one payment, for each message size and MTU.
 ///
 /// # Errors
 /// Fails if the link does not deliver the response.
@@ -102,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn payment_takes_one_round_trip_and_documented_writes() {
+    fn payment_needs_one_round_trip_and_documented_write_count() {
         let counted = count().unwrap();
         assert!(counted.iter().all(|offer| offer.round_trips == 1));
         let writes = |at: usize| counted[at].writes.iter().map(|(_, writes)| *writes);

@@ -1,5 +1,5 @@
-//! Guest side of the Bluetooth tests: runs the scenarios in order, and prints one result line for
-//! each on standard output.
+//! The part of the Bluetooth tests that runs inside the virtual machine (guest): runs the scenarios
+//! in order, and prints one result line for each on standard output.
 
 mod node;
 mod scenarios;
@@ -46,7 +46,7 @@ impl Observations {
     }
 }
 
-/// Test context shared by the scenarios in the guest.
+/// Test context shared by the scenarios that run in the virtual machine.
 #[derive(Debug)]
 struct Guest {
     payload: PathBuf,
@@ -66,8 +66,8 @@ pub(super) fn names() -> Vec<&'static str> {
     Machine::ALL.into_iter().flat_map(|machine| selected_names(machine, &[])).collect()
 }
 
-/// Returns the names of a machine's scenarios that are listed in `only`, or all of them if `only`
-/// is empty.
+/// Returns the names of the scenarios for this virtual machine configuration that are listed in
+/// `only`, or all of them if `only` is empty.
 pub(super) fn selected_names(machine: Machine, only: &[String]) -> Vec<&'static str> {
     let names = scenarios::for_machine(machine).iter().map(|(name, _)| *name);
     names.filter(|name| only.is_empty() || only.iter().any(|only| only == name)).collect()

@@ -15,7 +15,7 @@ use std::process::Command;
 
 /// Test users: a payer, two payees, a traveller, and a double spender whose device is cloned.
 pub(super) const PEOPLE: [&str; 5] = ["asha", "ravi", "sita", "mira", "kiran"];
-/// Scenarios that need the independent Bluetooth stack.
+/// Scenarios that need the independently written Python Bluetooth client.
 const FOREIGN_SCENARIOS: &[&str] =
     &["foreign-gatt", "foreign-l2cap", "foreign-l2cap-info", "hostile", "three-at-once"];
 /// Scenarios that need the driver's `two_adapters` example.
@@ -32,7 +32,8 @@ const LIMIT_MINOR: u64 = 2_000_000;
 const UNSETTLED_MAX: u8 = u8::MAX;
 const TOWN: Place = Place::At("the bank's town");
 
-/// Builds the payload under `dir`, and returns its path.
+/// Builds, under `dir`, the directory of binaries and device data for the virtual machine. Returns
+/// its path.
 pub(super) fn pack(dir: &Path, binaries: &Binaries, play: &Play) -> Result<PathBuf> {
     let town = dir.join("town");
     fs::create_dir_all(&town).with_context(|| format!("cannot make {}", town.display()))?;
@@ -53,8 +54,8 @@ pub(super) fn pack(dir: &Path, binaries: &Binaries, play: &Play) -> Result<PathB
     for (name, program) in programs.into_iter().chain([("hundi-judges", &own)]) {
         strip(program, &payload.join(name))?;
     }
-    // Package these only when a selected scenario needs them: both are slow, and the Python client
-    // needs the network.
+    // Package the Python client and the driver example only if a selected scenario needs them: both
+    // are slow to build, and the client needs the network.
     for (what, needed_by) in
         [("pack-foreign", FOREIGN_SCENARIOS), ("pack-driver", DRIVER_SCENARIOS)]
     {

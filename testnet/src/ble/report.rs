@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Columns of the table of payment offer costs.
+/// Columns of the table of Bluetooth operations needed per payment.
 const OFFER_COLUMNS: [&str; 6] = [
     "payee_knows",
     "bytes",
@@ -27,7 +27,7 @@ pub(crate) struct ScenarioResult {
     pub held: bool,
     /// Summary of the observations, or the error message.
     pub seen: String,
-    /// Duration in the guest, in milliseconds.
+    /// Duration of the scenario inside the virtual machine, in milliseconds.
     pub ms: u64,
     /// Measurements, by name.
     #[serde(default)]
@@ -55,7 +55,7 @@ impl fmt::Display for ScenarioResult {
 pub(super) struct Results {
     /// Scenario results, in order of completion.
     pub scenarios: Vec<ScenarioResult>,
-    /// Bluetooth cost of each kind of payment offer.
+    /// Bluetooth operations needed for one payment, for payers known and unknown to the payee.
     pub offers: Vec<Offer>,
 }
 

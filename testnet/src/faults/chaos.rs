@@ -28,14 +28,14 @@ use std::time::{Duration, Instant};
 
 /// Amount of every payment, in minor units.
 const PAYMENT_MINOR: u64 = 125;
-/// Number of kills between pauses (SIGSTOP).
+/// Number of process kills between two injected process pauses (SIGSTOP).
 const KILLS_PER_STOP: u64 = 4;
 const KILLS_PER_POWER_CUT: u64 = 6;
 /// Number of kills between full-disk faults.
 const KILLS_PER_FULL_DISK: u64 = 20;
 /// Kill count at which the disk first fills up. Early, so that short runs include it.
 const FIRST_FULL_DISK: u64 = 4;
-/// Number of kills per corrupted store in the final phase.
+/// Ratio of process kills to the store corruption tests that run at the end.
 const KILLS_PER_CORRUPTION: u64 = 2;
 const CORRUPTIONS_MIN: u64 = 8;
 /// Number of kills between progress messages.

@@ -28,14 +28,15 @@ use writer::{Hold, Writer, WriterOptions, WriterProgress};
 
 /// Size of the disk image, in bytes.
 const DISK_BYTES: u64 = 96 << 20;
-/// Number of cuts before starting on a new store. Keeps the expected state small, and also exposes
-/// store creation to cuts.
+/// Number of power cuts before starting on a new store. Keeps the expected state small, and also
+/// tests power cuts during store creation.
 const CUTS_PER_STORE: u64 = 12;
-/// Maximum number of batches before a cut.
+/// Maximum number of batches written before a power cut.
 const BATCHES_MAX: u64 = 60;
-/// Maximum delay from the last awaited acknowledgement to the cut or kill, in microseconds.
+/// Maximum delay from the writer's last awaited acknowledgement to the power cut or kill, in
+/// microseconds.
 const WAIT_US_MAX: u64 = 3_000;
-/// Number of batches before a cut with fsync disabled. Enough that some must be lost.
+/// Number of batches written before a power cut with fsync disabled. Enough that some must be lost.
 const BATCHES_WITHOUT_BARRIER: u64 = 100;
 
 /// The store under test.
@@ -59,7 +60,7 @@ impl StoreKind {
 /// Options for the power-cut test.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// Number of power cuts per store.
+    /// Number of simulated power cuts for each kind of store.
     pub cuts: u64,
     /// PRNG seed for the timing of cuts.
     pub seed: u64,
@@ -89,7 +90,8 @@ fn run_cuts(kind: StoreKind, options: &Options, progress: &Progress) -> Result<C
         if round > 0 && (round.is_multiple_of(CUTS_PER_STORE) || !options.barrier) {
             rig = Fixture::new(kind)?;
         }
-        // Skip the preliminary kill on a new store, so that the cut can hit its creation.
+        // A power cut normally follows a plain kill of the writer. Skip that kill on a new store,
+        // so that the power cut can interrupt the store's creation.
         let begins = options.barrier && round.is_multiple_of(CUTS_PER_STORE);
         let killed = if begins { Ok(()) } else { rig.kill(&mut rng, &mut counts)? };
         let verdict = match killed {
@@ -100,8 +102,8 @@ fn run_cuts(kind: StoreKind, options: &Options, progress: &Progress) -> Result<C
             let line = format!("{} store, cut {}: {failure}", kind.word(), round + 1);
             progress.say(&line);
             counts.record_failure(&failure, line);
-            // The failed store is no baseline for later cuts. Start a new one, and keep the old for
-            // debugging.
+            // A store that failed verification cannot be used for later power cuts. Start a new
+            // one, and keep the old one for debugging.
             let failed = std::mem::replace(&mut rig, Fixture::new(kind)?);
             if options.barrier {
                 progress.say(&format!("its disk is kept in {}", failed.keep().display()));
@@ -179,13 +181,13 @@ impl Fixture {
         match hold {
             None if barrier => {
                 writer.await_acknowledged(times);
-                // Cut at a random point in the following batches.
+                // Cut the power at a random point while the following batches are written.
                 std::thread::sleep(Duration::from_micros(rng.below(WAIT_US_MAX)));
             }
             None => writer.await_acknowledged(BATCHES_WITHOUT_BARRIER),
             Some(_) => while !writer.progress.held && writer.read_progress() {},
         }
-        // Only a failure before the cut counts: afterwards the writer is expected to fail.
+        // Only a failure before the power cut counts: afterwards the writer is expected to fail.
         let failed = writer.progress.failed.clone();
         cutter.cut()?;
         let said = writer.kill()?;

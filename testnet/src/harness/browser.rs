@@ -328,7 +328,8 @@ impl Window<'_> {
             let aim = json!({ "script": MARK_TARGET_SCRIPT, "args": [{ ELEMENT: element }] });
             self.request("/execute/sync", Some(&aim))?;
             let tapped = self.request(&format!("/element/{element}/click"), Some(&json!({})));
-            // The check fails only while the page is navigating away, which counts as a hit.
+            // The script fails only while the page is navigating away, which means that the click
+            // worked.
             let has_hit = self.run(CHECK_HIT_SCRIPT).map_or(true, |hit| hit != false);
             tapped.map(|_| has_hit)
         })

@@ -26,7 +26,8 @@ pub fn film(path: &Path, codes: &[&str]) -> Result<()> {
     write(path, shots)
 }
 
-/// Like [`film`], through a cheap lens: tilted, out of focus, with low contrast and sensor noise.
+/// Like [`film`], but simulates a cheap lens: tilted, out of focus, with low contrast and sensor
+/// noise.
 ///
 /// # Errors
 /// As for [`film`].

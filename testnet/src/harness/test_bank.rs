@@ -128,8 +128,8 @@ impl Counter {
         window.sees("Saraswati Bank invites you")
     }
 
-    /// Completes onboarding from the invitation screen, and waits for the offline limit and name
-    /// card. Calls `look` while the confirmation digits are shown.
+    /// Completes onboarding from the invitation screen, and waits until the wallet has its offline
+    /// limit and its owner's bank-signed name. Calls `look` while the confirmation code is shown.
     ///
     /// # Errors
     /// Fails if an expected screen does not appear.
@@ -139,11 +139,11 @@ impl Counter {
         window.has_name()
     }
 
-    /// Accepts the invitation and confirms the digits at the bank. Unlike [`Counter::join`], does
-    /// not wait for the next screen.
+    /// Accepts the invitation, and submits the wallet's confirmation code to the bank. Unlike
+    /// [`Counter::join`], does not wait for the next screen.
     ///
     /// # Errors
-    /// Fails if an expected screen does not appear, or the bank rejects the digits.
+    /// Fails if an expected screen does not appear, or the bank rejects the code.
     pub fn confirm(&self, window: &Window<'_>, look: impl FnOnce(&Window<'_>)) -> Result<()> {
         window.press("Join")?;
         window.sees("Read this to your bank")?;

@@ -62,31 +62,33 @@ pub enum Kind {
     Backdater,
     /// Understates its running total, so that its payments overlap.
     FalseTotal,
-    /// Signs consecutive entries whose totals do not match, and withholds some of the entries
-    /// between.
+    /// Signs consecutive log entries whose running spending totals do not match, and withholds some
+    /// of the entries in between.
     NeighbourBreaker,
     /// Encrypts payments so that the payee can decrypt them but the bank cannot.
     WrongKey,
-    /// Signs a long second branch of its log.
+    /// Signs a long second branch of its log, which conflicts with the first.
     LongBranch,
     /// Uses a copy of a bank's journal and keys to sign conflicting records with the same versions.
     TwoFacedBank,
     /// Double-spends on honest payees and on accomplices, one of whom refunds the money.
     RefundLaunderer,
-    /// Double-spends on accomplices to draw on the bank's guarantee, and submits some payments
-    /// late.
+    /// Double-spends to accomplices so that the bank must pay them from its double-spend guarantee,
+    /// and submits some payments late.
     Colluder,
-    /// Withholds the payments that it receives, and submits them just before or after the claim
-    /// deadline.
+    /// Withholds the payments that it receives, and submits them just before or after the bank's
+    /// deadline for claiming them.
     LateClaimer,
     /// Signs both an acceptance and a refusal of a payment, and sends both with the payment.
     RefuseThenSubmit,
-    /// Has its bank decide zero-amount entries with the sequence numbers of its earlier payments,
-    /// then shows the resulting checkpoint to the payees.
+    /// Submits zero-amount log entries that reuse the sequence numbers of its earlier payments,
+    /// then shows the bank's resulting checkpoint to the payees so that the payments look already
+    /// processed.
     Sweeper,
     /// Pays normally, then signs many different entries with its next sequence number.
     Forker,
-    /// Has its bank freeze many keys, to fill the storage of small phones.
+    /// Has its bank freeze many keys, so that the freeze records fill the phones with little
+    /// storage.
     Crowder,
 }
 
@@ -273,7 +275,7 @@ impl Behaviour {
 
 impl World {
     /// Runs a hook on the node's adversary behaviour. Returns `otherwise` if the node is honest or
-    /// the fault phase (storm) is over.
+    /// the fault-injection phase is over.
     fn with_behaviour<T>(
         &mut self,
         node: u32,
@@ -294,7 +296,7 @@ impl World {
     }
 
     /// Submits a random half of the items that adversaries withheld to their banks, which accept
-    /// items from anybody. Called before and after the claim deadline.
+    /// items from anybody. Called before and after the deadline for claiming payments.
     pub(super) fn submit_withheld_items(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             let at = &mut self.nodes[node as usize];

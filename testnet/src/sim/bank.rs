@@ -41,7 +41,7 @@ pub(super) struct Unit {
 pub(super) struct Journal {
     pub(super) events: Vec<Event>,
     records: BTreeMap<Key, Vec<u8>>,
-    /// Each payee's position in its payment notifications.
+    /// Each payee's read position in the stream of notifications about its incoming payments.
     pub(super) notice_cursors: BTreeMap<PublicKey, Cursor>,
 }
 
@@ -62,28 +62,29 @@ pub(super) struct BankHost {
     pub(super) bank: Option<Bank>,
     pub(super) journal: Journal,
     pub(super) pending: VecDeque<Unit>,
-    /// The last unacknowledged notification to each payee, with the link's count of notifications
-    /// at that point.
+    /// The last unacknowledged notification to each payee, with the number of notifications sent on
+    /// its link by then.
     pub(super) unacknowledged: BTreeMap<PublicKey, (u64, SentNotice)>,
     pub(super) life: u32,
     entropy: SeededRng,
     verifier: SharedVerifier,
     /// The operator's backup: the journal, and the disk of the gateway node that hosts it.
     pub(super) backup: Option<(Journal, Image)>,
-    /// The up-to-date journal that a backup replaced, if the operator will find it again.
+    /// The up-to-date journal that a stale backup replaced. Set only if the simulated operator will
+    /// later recover it.
     pub(super) newer: Option<Journal>,
     /// When an operator last resumed the bank or rebuilt its journal, in Unix seconds.
     pub(super) resumed_at: Option<u32>,
-    /// Whether an operator's visit is scheduled.
+    /// Whether the simulated operator is scheduled to recover this halted bank.
     pub(super) operator_called: bool,
     /// PRNG for the operator's decisions.
     pub(super) operator_rng: SeededRng,
-    /// The operations file, if the bank keeps one.
+    /// The bank's second copy of its cash deposits and escrow holds, if it keeps one.
     pub(super) file: Option<OperationsFile>,
     /// PRNG for cash deposits.
     pub(super) cash_rng: SeededRng,
-    /// Seconds by which the clock is ahead. The gateway distrusts such a clock, and dates events
-    /// with the correct time.
+    /// Seconds by which the bank's system clock is ahead. The gateway detects such a jump, and
+    /// dates events with the correct time.
     pub(super) clock_ahead_s: u64,
 }
 
@@ -188,7 +189,8 @@ impl BankHost {
         Some(Ok(()))
     }
 
-    /// Rebuilds the journal offline from signed records and an operations file.
+    /// Rebuilds the journal offline from signed records and the operations file (a second copy of
+    /// deposits and escrow holds).
     pub(super) fn rebuild(
         &mut self,
         now_ms: u64,
@@ -204,7 +206,7 @@ impl BankHost {
         self.store(now, rebuilt.outputs, Vec::new(), trace);
     }
 
-    /// Queues one unit of work as a pending write.
+    /// Queues the bank's outputs for one input as a pending atomic write.
     fn store(&mut self, now: u64, outputs: Outputs, answers: Vec<Answer>, trace: &mut Trace) {
         trace.hash_value(&outputs);
         let outcomes = recorder::outcomes(&outputs, now);
@@ -214,7 +216,7 @@ impl BankHost {
         self.pending.push_back(Unit { events, records, notifications, outcomes, answers });
     }
 
-    /// Returns the number of pending units of work.
+    /// Returns the number of atomic writes that are not durable yet.
     pub(super) fn unsynced(&self) -> usize {
         self.pending.len()
     }
@@ -248,7 +250,8 @@ impl BankHost {
             let left = self.journal.events.len() - unit.events;
             self.journal.events.truncate(left);
         }
-        // Responses die with the process, but recorded outcomes survive.
+        // Responses to submitters are lost in the crash, but outcomes recorded in the journal
+        // survive.
         self.pending.iter_mut().for_each(|unit| unit.answers.clear());
         self.sync()
     }

@@ -20,9 +20,9 @@ pub enum Bug {
     LyingDisk,
     /// Read errors are treated as missing data.
     IgnoresReadErrors,
-    /// Some devices never receive a checkpoint.
+    /// Some devices never receive the bank's checkpoints, which report payment outcomes.
     LosesCheckpoints,
-    /// Proofs are dropped, and equivalent evidence reaches only half of the devices.
+    /// Double-spend proofs are dropped, and equivalent evidence reaches only half of the devices.
     LosesProofs,
     /// A gateway never submits some of the entries that it receives.
     LosesPayments,
@@ -34,9 +34,9 @@ pub enum Bug {
     LosesPosting,
     /// A settlement is posted twice.
     PostsTwice,
-    /// The guarantee is overdrawn.
+    /// The bank pays out more than its guarantee to the payees of a double spend allows.
     OverdrawsGuarantee,
-    /// Payments are settled after the claim deadline.
+    /// Payments are settled although they reached the bank after the deadline for claiming them.
     PaysLate,
     /// A phone receives payments only directly from the payer.
     HidesPayments,
@@ -44,7 +44,8 @@ pub enum Bug {
     LosesPaymentsOfCheats,
     /// The bank reports a resubmitted, settled payment as late. Only the auditor checks responses.
     ChangesAnswers,
-    /// The bank starts although its operations file shows that its journal is stale.
+    /// The bank starts although its second copy of deposits and holds (the operations file) shows
+    /// that its journal is stale.
     IgnoresOperationsFile,
 }
 

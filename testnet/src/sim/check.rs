@@ -54,7 +54,8 @@ pub(super) struct ObservedJournal {
     pub(super) losses: Losses,
     pub(super) knowledge: BankEvidence,
     pub(super) findings: usize,
-    /// References of operations that are in the bank's operations file but not in its journal.
+    /// IDs of the deposits and escrow holds that are in the bank's second copy (the operations
+    /// file) but not in its journal.
     pub(super) missing_operations: BTreeSet<[u8; 16]>,
 }
 
@@ -97,8 +98,8 @@ pub(super) struct GroundTruth {
 }
 
 impl World {
-    /// Whether replacing the journal lost the entry's outcome, or lost a grant of its author, which
-    /// is then unfunded.
+    /// Whether restoring another copy of the journal lost the entry's outcome, or lost one of its
+    /// author's spending grants, which is then unfunded.
     pub(super) fn is_rolled_back(&self, author: &AuthorId, id: &Hash) -> bool {
         let Some(at) = self.hosts.iter().position(|host| host.number == author.bank) else {
             return false;

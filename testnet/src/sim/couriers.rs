@@ -1,6 +1,6 @@
 //! Experiment: a village without internet access, over several days. Phones run browser wallets,
 //! which accept no connections and run only while open. The village hub (box) has power cuts, and
-//! the bank receives data only through couriers.
+//! the bank receives data only through couriers: people whose phones carry it to town.
 
 use super::identity::START;
 use super::people::PendingCommand;
@@ -25,14 +25,15 @@ const GATEWAY: u32 = 0;
 pub(super) const BOX: u32 = 1;
 /// One person in this many runs a shop.
 const SHOP_ONE_IN: usize = 6;
-/// Maximum purchases per person and day, and maximum other wallet uses.
+/// Maximum purchases per person per day. `WALLET_OPENS_MAX` limits how often they open the wallet
+/// without buying.
 const PURCHASES_MAX: u64 = 8;
 const WALLET_OPENS_MAX: u64 = 3;
 /// Share of days on which a courier stays at home, and of trips on which the courier forgets to
 /// open the wallet in town.
 const AT_HOME_PERCENT: u64 = 20;
 const FORGETS_PERCENT: u64 = 10;
-/// Extra days to simulate after the measured ones, so that outcomes can arrive.
+/// Extra days to simulate after the measured ones, so that payment outcomes can reach the wallets.
 const DAYS_AFTER: u64 = 3;
 
 /// Parameters of the courier experiment.
@@ -40,9 +41,10 @@ const DAYS_AFTER: u64 = 3;
 pub struct Setting {
     /// Number of people, each with a phone.
     pub people: u32,
-    /// Number of those people who are couriers, making one or two trips to town a day.
+    /// Number of people who carry data between the village and the bank, making one or two trips to
+    /// town a day.
     pub couriers: u32,
-    /// The bank's offline allowance for the villagers.
+    /// The bank's terms for the villagers' offline limits.
     pub village: Village,
     /// Number of days whose purchases are measured.
     pub days: u64,

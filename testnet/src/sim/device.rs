@@ -70,19 +70,21 @@ pub(super) struct Device {
     pub(super) identity: Option<Identity>,
     pub(super) engine: Option<Engine>,
     pub(super) disk: Disk,
-    /// Number of starts. Events scheduled before the latest start are ignored.
+    /// Number of times the device has started. Events scheduled before the latest start are
+    /// ignored.
     pub(super) life: u32,
     pub(super) clock: Clock,
     held: VecDeque<(u64, Action)>,
-    /// Number of the last write that the engine requested. `durable` is the last one completed.
+    /// Sequence number of the last disk write that the engine requested. `durable` is the last one
+    /// completed.
     requested: u64,
     durable: u64,
     entropy: SeededRng,
     /// Whether the store has failed since the last start.
     failed: bool,
-    /// Description of a driver contract violation by the engine.
+    /// Description of a violation by the engine of its API contract with the I/O driver.
     pub(super) breach: Option<String>,
-    /// Self-signed items written to disk that the audit recorder has not collected yet.
+    /// Items that the device signed and wrote to disk, and that are not in the audit trace yet.
     pub(super) written: Vec<OwnWrite>,
     /// Injected bug: outputs are sent before the writes that they depend on are durable.
     pub(super) sends_early: bool,
@@ -90,7 +92,7 @@ pub(super) struct Device {
     pub(super) ignores_read_errors: bool,
     /// Control message sent to the engine after each start, before its first input.
     pub(super) at_start: Control,
-    /// The village that the device joins after each start.
+    /// The village (local replication group) that the device joins after each start.
     pub(super) village: Option<u32>,
     has_just_started: bool,
     verifier: SharedVerifier,
@@ -129,8 +131,8 @@ impl Device {
         }
     }
 
-    /// Starts the engine as the real node does: from stored summaries if they are complete,
-    /// otherwise from all items.
+    /// Starts the engine as the real node does: from the stored summaries of its items if they are
+    /// complete, otherwise by loading every item.
     pub(super) fn start(&mut self) -> Result<(), StartFailed> {
         self.life += 1;
         self.failed = false;
@@ -148,7 +150,8 @@ impl Device {
         Ok(())
     }
 
-    /// Loads an engine from stored summaries. Returns `None` if they are incomplete.
+    /// Loads an engine from the stored summaries of its items, without reading them all. Returns
+    /// `None` if the summaries are incomplete.
     pub(super) fn load_from_summaries(&self) -> Result<Option<Engine>, StartFailed> {
         let image = self.disk.image();
         let author = self.identity.map(Identity::author);

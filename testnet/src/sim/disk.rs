@@ -43,7 +43,7 @@ struct Batch {
     undo: Vec<Undo>,
 }
 
-/// One device's disk. Reads include pending writes, like the real store's overlay.
+/// One device's disk. Reads include writes that are not durable yet, as in the real store.
 pub(super) struct Disk {
     image: Image,
     pending: VecDeque<Batch>,
@@ -225,7 +225,7 @@ impl Image {
         keys.filter(|key| matches!(key, Key::Entry(..))).count()
     }
 
-    /// Returns all items about banks, which the engine's loader needs first.
+    /// Returns all items about banks (as opposed to authors), which the engine must load first.
     pub(super) fn bank_items(&self) -> Vec<Vec<u8>> {
         let banks = self.items.iter().filter(|(subject, _)| matches!(subject, Subject::Bank(_)));
         banks.flat_map(|(_, held)| held.values()).map(|bytes| bytes.to_vec()).collect()

@@ -1,5 +1,6 @@
-//! Experiment: a town with the gateway, and twenty villages along a road. It measures what
-//! restricting replication to each village costs payees, on an ordinary day and in the worst case.
+//! Experiment: a town with the gateway, and twenty villages along a road. It measures how much more
+//! payees lose to double spending when each village replicates only its own records, on an ordinary
+//! day and in the worst case.
 
 use super::adversary::Kind as Adversary;
 use super::late_equivocation::{Losses, count, go_online, pay_limit};
@@ -87,7 +88,7 @@ mod tests {
 
     #[test]
     #[ignore = "long: a district's day"]
-    fn district_on_mixed_releases_settles_every_honest_payment() {
+    fn honest_payments_settle_across_villages_with_mixed_software_versions() {
         let mut outcomes = PayeeOutcomes::default();
         run_day(1, Releases::MIXED.with_villages(), &mut outcomes).unwrap();
         assert!(outcomes.payments > 500, "{}", outcomes.payments);

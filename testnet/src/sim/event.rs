@@ -29,7 +29,7 @@ pub(super) enum Event {
     /// A crashed device restarts.
     Restart { node: u32 },
     /// A fault is due. `count` is its index among faults of its kind, and `waited` is how often it
-    /// was postponed for lack of a device in the target state.
+    /// was postponed because no device was in the state that it should hit.
     Fault { kind: u8, count: u32, waited: u32 },
     /// A temporary fault ends.
     Recovers { kind: u8, node: u32 },

@@ -10,8 +10,8 @@ use super::world::World;
 use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
 
-/// A fault waits for a device in its target state. It polls about every `WAIT_MS`, and after
-/// `WAITS_MAX` attempts hits a random device instead.
+/// Polling interval while a fault waits for some device to be in the state that it should hit.
+/// After `WAITS_MAX` polls it hits a random device instead.
 const WAIT_MS: u64 = 5_000;
 const WAITS_MAX: u32 = 120;
 
@@ -125,7 +125,8 @@ impl World {
             _ => 0..all,
         };
         let from = rng.between(targets.start.into(), u64::from(targets.end) - 1) as u32;
-        // Some states last only milliseconds, so each fault waits a while for its target state.
+        // Some device states last only milliseconds, so each fault waits a while for a device in
+        // its target state.
         let wanted = State::ALL[(self.seed.wrapping_add(count.into()) % 6) as usize];
         let wanted = wanted.may_meet(kind).then_some(wanted);
         let met = wanted.and_then(|wanted| {

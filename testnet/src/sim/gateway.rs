@@ -87,7 +87,8 @@ impl World {
     /// Submits the relevant items in a gateway node's store, and schedules the next rescan.
     pub(super) fn rescan(&mut self, site: u32) {
         self.submit_stored_items(site);
-        // Courier experiments run for weeks without bank failures, so they need no further rescans.
+        // The village experiments run for weeks without bank failures, so they need no further
+        // rescans.
         if self.scenario.ways.village.is_none() {
             self.schedule.after(RESCAN_MS, Event::Rescan { site });
         }
@@ -191,8 +192,8 @@ impl World {
         self.check_committed(bank, &durable);
     }
 
-    /// Starts a bank: replays its journal, installs its certificates, checks its operations file,
-    /// submits its gateways' stored items, runs due tasks and signs a bulletin.
+    /// Starts a bank: replays its journal, installs its certificates, checks that the journal is
+    /// not stale, submits its gateways' stored items, runs due tasks and signs a time bulletin.
     pub(super) fn start_bank(&mut self, bank: u32) {
         if let Err(error) = self.hosts[bank as usize].start() {
             return self.report_violation(Invariant::Durable, format!("bank {bank}: {error:#}"));

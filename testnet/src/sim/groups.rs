@@ -1,7 +1,7 @@
 //! Experiment: a group shares bills for a few hours. Members edit bills offline, and sync through
-//! message boards that lose messages and data. They pay their shares at a bank that crashes, is
-//! restored and has a wrong clock, and whose escrow inputs are delayed, duplicated or lost. Finally
-//! all members sync and the results are checked.
+//! store-and-forward servers (message boards) that lose messages and data. They pay their shares at
+//! a bank that crashes, is restored and has a wrong clock, and whose escrow inputs are delayed,
+//! duplicated or lost. Finally all members sync and the results are checked.
 
 use super::random::{Purpose, derive_rng};
 use super::restore::OperationsFile;
@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const PEOPLE: usize = 5;
 const STEPS: usize = 400;
-/// Maximum time for which a bill accepts shares, in seconds.
+/// Maximum time for which members can pay their shares of a bill, in seconds.
 const OPEN_S: u64 = 3_600;
 /// Initial deposit per account, in minor units. It does not cover every bill.
 const FUNDS: u64 = 2_500;
@@ -35,7 +35,7 @@ const FUNDS: u64 = 2_500;
 pub struct Outcome {
     /// Number of bills paid in full.
     pub paid: usize,
-    /// Number of shares returned to their payers.
+    /// Number of paid-in bill shares that were refunded to their payers.
     pub returned: usize,
     /// Number of bills with conflicting concurrent edits.
     pub disputed: usize,
@@ -46,9 +46,10 @@ struct Experiment {
     rng: SeededRng,
     currency: Currency,
     people: Vec<(CustomerId, Group)>,
-    /// The message boards of the bank and of two village hubs.
+    /// The store-and-forward servers through which members sync: one at the bank and two at village
+    /// hubs.
     boards: [InMemory; 3],
-    /// The escrow terms of every attempt to collect a bill.
+    /// The terms of every escrow hold that was opened to collect the shares of a bill.
     agreed: BTreeMap<EscrowId, HoldTerms>,
     /// Escrow inputs that gateways have not delivered to the bank yet.
     in_flight: Vec<HoldInput>,
@@ -167,8 +168,8 @@ impl Experiment {
         Ok(())
     }
 
-    /// Syncs a member with a message board, losing each request and response with probability
-    /// `lost_percent`. Then saves and reloads the member's state.
+    /// Syncs a group member with a store-and-forward server, losing each request and response with
+    /// probability `lost_percent`. Then saves and reloads the member's state.
     fn sync_with_board(&mut self, who: usize, board: usize, lost_percent: u64) -> Result<()> {
         let (group, mut brings) = (&mut self.people[who].1, false);
         while !self.rng.percent(lost_percent) {
@@ -201,8 +202,8 @@ impl Experiment {
         Ok(group.edit(Edit::Bill(bill.to_owned(), change), &rng.bytes())?)
     }
 
-    /// Starts a new attempt to collect the bill, as this member sees it. The journal must reject it
-    /// if another attempt is open or paid.
+    /// Opens a new escrow hold to collect the shares of this member's version of the bill. The
+    /// journal must reject it if another hold for the bill is open or paid.
     fn collect(&mut self, who: usize, bill: &str) -> Result<()> {
         let group = &self.people[who].1;
         let (members, bill) = (group.view().members, group.bill(bill).context("its bill")?);
@@ -253,8 +254,8 @@ impl Experiment {
         Ok(())
     }
 
-    /// Rebuilds the journal from its last backup and the operations file, and checks that no
-    /// balance or hold changes.
+    /// Rebuilds the journal from its last backup and the second copy of deposits and holds
+    /// (operations file), and checks that no balance or hold changes.
     fn restore(&mut self) -> Result<()> {
         let state = |it: &Self| -> Result<_> {
             let bank = it.bank()?;

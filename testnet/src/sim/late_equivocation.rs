@@ -1,7 +1,7 @@
-//! Experiment: a double spend that gateway filtering makes easier. The attacker spends its whole
-//! limit, lets the payment settle, then pays other shops from earlier clones of its phone. A shop
-//! that replicates all of the bank's records has the attacker's checkpoint and refuses. A shop that
-//! receives only filtered records does not.
+//! Experiment: a double spend that is easier when gateways send each phone only the records that
+//! concern it. The attacker spends its whole limit, lets the payment settle, then pays other shops
+//! from earlier clones of its phone. A shop that replicates all of the bank's records has the
+//! attacker's checkpoint and refuses. A shop that receives only filtered records does not.
 
 use super::people::LIMIT;
 use super::random::{Purpose, derive_rng};
@@ -30,8 +30,8 @@ pub(crate) struct Losses {
 }
 
 /// Runs the attack against shops that are online for one minute in every `sync_minutes`. The
-/// attacker waits until every shop has been online since the settlement, because before that every
-/// release accepts.
+/// attacker waits until every shop has been online since its first payment settled, because before
+/// that shops accept on any software version.
 pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Losses> {
     let parts = json!({
         "nodes": 2 + 2 * SHOPS, "gateways": 1, "banks": 1, "minutes": 60,
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn filtered_shops_accept_double_spends_until_proof_arrives() {
+    fn shops_with_partial_records_accept_double_spends_until_proof_arrives() {
         assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Losses::default());
         // The first victim reports within 30 minutes, and all other shops get the proof within 30
         // more.

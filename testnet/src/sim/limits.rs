@@ -57,12 +57,13 @@ pub fn weeks(seeds: u64) -> Result<Report> {
 pub struct Life {
     /// Label for the report.
     pub name: &'static str,
-    /// Maximum hours between contacts. The minimum is half of this, rounded up.
+    /// Maximum hours between syncs with the bank or a courier. The minimum is half of this, rounded
+    /// up.
     pub every_h: u64,
-    /// Percentage of contacts that are with a courier, who reaches the bank later and brings the
-    /// response to the next contact.
+    /// Percentage of syncs that go through a courier: another phone that reaches the bank later,
+    /// and returns the response at the next sync.
     pub courier_percent: u64,
-    /// Percentage of contacts that are cut before any response arrives.
+    /// Percentage of syncs that are interrupted before any response arrives.
     pub cut_percent: u64,
     /// Whether the user spends daily from a small balance, and receives a weekly wage.
     pub weekly: bool,
@@ -121,7 +122,7 @@ pub struct Hours {
     pub all: u64,
     /// Hours in which the phone could not pay offline although the account had funds.
     pub without: u64,
-    /// Sum over all hours of the spendable share of the limit, in percent.
+    /// Sum over all sampled hours of the percentage of the offline limit that was still spendable.
     pub in_hand: u64,
     /// Number of payments made.
     pub paid: u64,
@@ -169,7 +170,8 @@ pub fn run(seed: u64, life: &Life) -> Result<Hours> {
 }
 
 const GATEWAY: u32 = 0;
-/// The measured phone. It has a self-renewing offline limit, as does the courier.
+/// Node number of the measured phone. Its offline limit renews automatically, as does the
+/// courier's.
 const PHONE: u32 = 2;
 const SHOP: u32 = 1;
 const COURIER: u32 = 3;
@@ -249,7 +251,8 @@ impl Experiment {
         self.world.operate(0, kind(customer), minor)
     }
 
-    /// Whether the phone's owner has at least `BALANCE_MIN` at the bank, including reserves.
+    /// Whether the phone's owner has at least `BALANCE_MIN` at the bank, including funds reserved
+    /// for offline use.
     fn has_money(&mut self) -> Option<bool> {
         let at = self.world.node(PHONE);
         let (customer, author) = (at.customer?, at.device.identity?.author());

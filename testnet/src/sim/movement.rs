@@ -69,8 +69,8 @@ impl Mover {
         }
     }
 
-    /// Sends a villager to the market in the middle village of each group of `count`, instead of
-    /// the town.
+    /// Makes a villager shop at a local market instead of in town. Each group of `count` villages
+    /// shares the market of its middle village.
     pub(super) fn use_local_market(&mut self, count: u32) {
         if self.habit == Habit::Villager {
             self.market = self.village / count * count + count / 2;

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_stay_ordered_for_any_job_count() {
+    fn results_stay_in_seed_order_for_any_thread_count() {
         for jobs in [0, 1, 3] {
             let mut seen = Vec::new();
             let ended = run_seeds_in_order(

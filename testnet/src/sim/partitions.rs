@@ -24,13 +24,14 @@ pub enum Pattern {
     /// One payment of the whole limit.
     Whole,
     /// Seven payments of decreasing size to seven payees. The smallest are small enough for the
-    /// bank's guarantee to cover.
+    /// bank's double-spend guarantee to cover.
     Divided,
 }
 
 impl Pattern {
-    /// Returns each payment's size, in percent of the limit. After n unsettled payments, a payee
-    /// accepts up to (10 - n) tenths of the limit, but at least three tenths.
+    /// Returns each payment's size, in percent of the offline limit. The sizes follow what payees
+    /// accept: after n unsettled payments, up to (10 - n) tenths of the limit, but at least three
+    /// tenths.
     fn percentages(self) -> &'static [u64] {
         match self {
             Self::Whole => &[100],
@@ -48,33 +49,37 @@ pub struct Loss {
     pub pattern: Pattern,
     /// The limit of the attacker's spending grant.
     pub limit: u64,
-    /// The bank's guarantee for that grant.
+    /// The most that the bank promises to pay beyond the reserved funds after a double spend under
+    /// this grant.
     pub guarantee: u64,
     /// Total amount that honest payees accepted.
     pub accepted: u64,
-    /// Total amount that those payees were paid.
+    /// Total amount that honest payees were paid.
     pub paid: u64,
-    /// Amount that the bank paid beyond the reserve. The bank loses it unless the attacker repays.
+    /// Amount that the bank paid beyond the attacker's reserved funds. The bank loses it unless the
+    /// attacker repays.
     pub bank_lost: u64,
     /// Amount that payees accepted but were not paid.
     pub payees_lost: u64,
-    /// Number of payments still undecided 30 minutes after all payees connected to the bank.
+    /// Number of payments that still had no outcome 30 minutes after all payees connected to the
+    /// bank.
     pub undecided: u64,
 }
 
 impl Loss {
-    /// Returns the bank's maximum loss: the guarantee, or zero with only one partition.
+    /// Returns the bank's maximum loss: its double-spend guarantee, or zero with only one network
+    /// partition.
     pub fn bank_bound(&self) -> u64 {
         if self.places > 1 { self.guarantee } else { 0 }
     }
 
-    /// Returns the payees' maximum loss. Each partition accepts up to the limit, and the reserve
-    /// pays the limit only once.
+    /// Returns the payees' maximum loss. Each network partition accepts up to the offline limit,
+    /// but the attacker's reserved funds pay that limit only once.
     pub fn payees_bound(&self) -> u64 {
         u64::from(self.places - 1) * self.limit
     }
 
-    /// Whether both losses are within their bounds, and the totals add up.
+    /// Whether the bank's and the payees' losses are within their bounds, and the totals add up.
     pub fn is_within_bounds(&self) -> bool {
         self.bank_lost <= self.bank_bound()
             && self.payees_lost <= self.payees_bound()
@@ -105,7 +110,8 @@ struct Mesh {
     payees: u32,
     /// Entries that honest payees accepted, with their amounts.
     accepted: Vec<(Hash, u64)>,
-    /// Number of accepted entries that the bank had not decided before the claim expiry phase.
+    /// Number of accepted payments that had no outcome before time was advanced past the claim
+    /// deadlines.
     undecided: u64,
 }
 

@@ -19,12 +19,13 @@ pub(super) struct SentNotice {
     bank: u32,
     payee: PublicKey,
     on: (u32, LinkId),
-    /// The payee's position in its notifications, to be stored once it acknowledges this one.
+    /// The payee's new read position in its stream of notifications, to be stored once it
+    /// acknowledges this one.
     cursor: Cursor,
 }
 
 impl World {
-    /// Schedules a round of payee notifications on a gateway.
+    /// Schedules a gateway's next check for payment outcomes to send to connected payees.
     pub(super) fn schedule_notices(&mut self, site: u32) {
         if self.scenario.visits {
             self.schedule.after(500, Event::Tells { site });
@@ -73,7 +74,7 @@ impl World {
         for paid in told.unnamed {
             payers.entry(paid.header.header.author.key).or_default().push(paid);
         }
-        // Skip payers whose next checkpoint is already due.
+        // Skip payers for whom the bank is about to sign a new checkpoint anyway.
         payers.retain(|key, _| books.authors().get(key).is_none_or(|it| it.due.is_none()));
         let (past, after) = (books.past(), books.events());
         let again = payers.into_iter().map(|(author, paid)| {

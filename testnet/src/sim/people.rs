@@ -57,8 +57,8 @@ impl World {
         match (self.people_rng.below(100), self.multi_grant_balance(node)) {
             (0..=5, _) => self.refund_random_payment(node),
             (6..=7, _) => self.command(node, Command::Close(ask::Close), PendingCommand::Other),
-            // Return the reserved money to the account, as for an online order that never reaches
-            // the bank.
+            // Return the unspent offline funds to the account, as a wallet does for an online
+            // order. The order itself never reaches the bank.
             (8..=9, Some(amount)) => {
                 self.command(node, Command::Recall(ask::Recall { amount }), PendingCommand::Other);
             }
@@ -129,8 +129,8 @@ impl World {
         );
     }
 
-    /// Requests a new spending grant, with 40% probability, if there is none or less than a quarter
-    /// is left.
+    /// Requests a new spending grant, with 40% probability, if the phone has none or less than a
+    /// quarter of it is left.
     fn renew_if_needed(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };

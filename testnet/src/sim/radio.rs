@@ -365,8 +365,8 @@ impl World {
         if let Some(engine) =
             self.nodes[node as usize].device.engine.as_ref().filter(|it| !it.gossips())
         {
-            // Deliver the item as a direct message, because gossip would bypass gateway filters and
-            // village boundaries.
+            // Deliver the item as a direct message, because gossip would bypass the limits on which
+            // records gateways and villages share.
             if engine.is_foreign(LinkId(id)) {
                 return;
             }

@@ -29,19 +29,22 @@ pub(super) enum Purpose {
     Key(u32),
     /// The topology and workload of a scripted experiment.
     Graph,
-    /// The number of phones with each special usage pattern.
+    /// How many phones have each special usage pattern, such as being online only or switched off
+    /// for days.
     WaysMix,
-    /// The behaviour of phones with special usage patterns.
+    /// The behaviour of phones with special usage patterns, such as being online only or switched
+    /// off for days.
     Ways,
     /// Cash deposits at a bank.
     Cash(u32),
-    /// The decisions of a bank's operator, and whether it keeps an operations file.
+    /// The decisions of a bank's operator, and whether the bank keeps a second copy of its deposits
+    /// and holds.
     Operator(u32),
-    /// The share of nodes that run the earlier release.
+    /// The share of nodes that run the earlier software release.
     Releases,
-    /// Whether one node runs the earlier release.
+    /// Whether one node runs the earlier software release.
     Release(u32),
-    /// Whether phones are assigned to villages.
+    /// Whether phones are assigned to villages, which replicate only their own members' records.
     Villages,
 }
 

@@ -32,7 +32,7 @@ const ITEM_PROOF: u8 = 6;
 const ITEM_ENTRY: u8 = 7;
 const ITEM_RECEIPT: u8 = 8;
 
-/// A self-signed entry or receipt that a device wrote to its disk.
+/// A log entry or receipt that a device signed and wrote to its disk.
 #[derive(Clone, Debug)]
 pub(super) struct OwnWrite {
     /// Number of the write batch.
@@ -61,11 +61,12 @@ pub(super) struct Recorder {
     facts: Facts,
     /// Logical clock that orders the recorded events.
     step: u64,
-    /// For each node, the pending write batches in order, with the index of each signing in them.
+    /// For each node, the sequence numbers of its pending disk writes, in order, each with an index
+    /// into `facts.signings`.
     pending: BTreeMap<u32, VecDeque<(u64, usize)>>,
     /// Index into `facts.signings` of each item.
     signings: BTreeMap<ItemNumber, usize>,
-    /// Self-signed items, by ID.
+    /// Items that honest devices signed themselves, by ID.
     own: BTreeMap<Hash, ItemNumber>,
     aired: BTreeSet<ItemNumber>,
     departed: BTreeSet<ItemNumber>,
@@ -83,7 +84,7 @@ impl Recorder {
         self.step
     }
 
-    /// Records the self-signed items that an honest device wrote to its disk.
+    /// Records the items that an honest device signed and wrote to its disk.
     fn record_signed(&mut self, node: u32, writes: Vec<OwnWrite>) {
         for OwnWrite { number, id, bytes } in writes {
             let item = self.facts.items.note(&bytes);
@@ -139,7 +140,8 @@ impl Recorder {
         }
     }
 
-    /// Records that a wallet reported its entry as signed, which counts as releasing it.
+    /// Records that a wallet showed its log entry to the user as signed, which the audit treats
+    /// like sending it.
     pub(super) fn record_reported_signed(&mut self, id: &Hash) {
         if let Some(item) = self.own.get(id) {
             self.record_departure(*item);
@@ -171,7 +173,8 @@ impl Recorder {
 }
 
 impl World {
-    /// Records an honest device's new self-signed items, and which of them have become durable.
+    /// Records the items that an honest device has newly signed, and which of them have become
+    /// durable.
     pub(super) fn record_disk_writes(&mut self, node: u32) {
         let at = &mut self.nodes[node as usize];
         let written = std::mem::take(&mut at.device.written);
@@ -212,8 +215,8 @@ impl World {
             me.is_some_and(|me| item.get(before..).is_some_and(|rest| rest.starts_with(&me)))
         };
         match item.first() {
-            // An entry's author follows the tag, version and kind. A receipt's signer follows the
-            // tag and version.
+            // The signer's ID is at byte 3 of a log entry (after tag, version and kind), and at
+            // byte 2 of a receipt (after tag and version).
             Some(&ITEM_ENTRY) => self.recorder.record_transmitted(item, by_me(3)),
             Some(&ITEM_PROOF) => self.recorder.record_transmitted(item, false),
             Some(&ITEM_RECEIPT) => self.recorder.record_transmitted(item, by_me(2)),

@@ -1,5 +1,6 @@
-//! Mixed software releases: selects the nodes that use the earlier protocol, which lacks alert sync
-//! and gateway filtering, and configures the others. [`compare`] measures the effect on payees.
+//! Mixed software releases: selects the nodes that use the earlier protocol, and configures the
+//! others. The earlier protocol has no separate sync of freezes and double-spend proofs, and its
+//! gateways do not filter records per peer. [`compare`] measures the effect on payees.
 
 use super::random::{Purpose, derive_rng};
 use super::scenario::Scenario;
@@ -14,20 +15,21 @@ use hundi_ledger::record::item::Item;
 /// The default daily data budget of a phone on mobile data.
 const BUDGET_BYTES_PER_DAY: u32 = 700_000;
 
-/// The share of a run's nodes that run the earlier release.
+/// The share of a run's nodes that run the earlier software release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Releases {
     pub(crate) earlier_phones_percent: u64,
     pub(crate) earlier_gateways_percent: u64,
-    /// Whether phones on the current release are assigned to villages.
+    /// Whether phones on the current release are assigned to villages, which replicate only their
+    /// own members' records.
     has_villages: bool,
 }
 
 impl Releases {
     pub(crate) const CURRENT: Self = Self::new(0, 0);
     pub(crate) const EARLIER: Self = Self::new(100, 100);
-    /// Half of the phones on the earlier release, and no gateways, because banks upgrade those
-    /// first.
+    /// Half of the phones run the earlier software release. No gateway does, because banks upgrade
+    /// those first.
     pub(crate) const MIXED: Self = Self::new(50, 0);
 
     const fn new(earlier_phones_percent: u64, earlier_gateways_percent: u64) -> Self {
@@ -38,8 +40,8 @@ impl Releases {
         Self { has_villages: true, ..self }
     }
 
-    /// Picks a random mix of releases. Scenarios without bank visits get no villages, which keeps
-    /// older recorded runs reproducible.
+    /// Picks a random mix of software releases. Phones are assigned to villages only if
+    /// `scenario.visits` is set, which keeps older recorded runs reproducible.
     pub(super) fn random(seed: u64, scenario: &Scenario) -> Self {
         let mixes = [Self::CURRENT, Self::CURRENT, Self::MIXED, Self::new(50, 50)];
         let mix = derive_rng(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
@@ -47,8 +49,9 @@ impl Releases {
         Self { has_villages, ..mix }
     }
 
-    /// Returns the village of a phone on the current release. One phone in eleven has not been
-    /// online to learn its village.
+    /// Returns the village (local replication group) to which a phone on the current release is
+    /// assigned. One phone in eleven gets none, as if it had not been online to receive the
+    /// setting.
     pub(super) fn village(self, scenario: &Scenario, phone: u32) -> Option<u32> {
         (self.has_villages && phone % 11 != 10).then_some(phone % scenario.radio.villages)
     }
@@ -100,7 +103,7 @@ impl World {
         self.control(node, Control::Role { link: LinkId(link), role });
     }
 
-    /// Forwards submitted payments to payees at other banks, as the real gateway's intake does.
+    /// Forwards submitted payments to payees at other banks, as the real gateway does.
     pub(super) fn route_payments(&mut self, site: u32, bank: u32, items: &[Vec<u8>]) {
         let (network, host) = (self.network.id(), &self.hosts[bank as usize]);
         let delivery = |bytes: &Vec<u8>| {
@@ -124,8 +127,8 @@ pub(crate) struct PayeeOutcomes {
     /// Number of payments not paid in full after all claim deadlines.
     pub(crate) lost: u64,
     pub(crate) lost_minor: u64,
-    /// For each payment, the seconds from signing until it was durable at its bank, which then
-    /// decides at once.
+    /// For each payment, the seconds from signing until its bank had persisted it. The bank decides
+    /// the outcome at that point.
     pub(crate) seconds_to_bank: Vec<u64>,
 }
 

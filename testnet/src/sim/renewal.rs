@@ -12,9 +12,9 @@ use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Class;
 
-/// Maximum lag of a bank's clock at which renewals continue. A simulated bank's clock lags after a
-/// restore, unlike a real gateway's, and unexpired grants would then appear to be dated in the
-/// future.
+/// Limit renewals pause while the bank's clock lags by more than this, because unexpired grants
+/// would appear to be dated in the future. Only a simulated bank's clock lags, after a restore from
+/// backup.
 const LAG_MAX_S: u64 = 3_600;
 
 impl World {
@@ -51,7 +51,7 @@ impl World {
         true
     }
 
-    /// Runs due renewals for all of the bank's phones.
+    /// Renews the offline limits of all of the bank's phones that are due.
     pub(super) fn renew_all(&mut self, bank: u32) {
         if self.scenario.ways.standing == 0 && self.scenario.ways.village.is_none() {
             return;
@@ -63,13 +63,14 @@ impl World {
         }
     }
 
-    /// Checks that the author's usable grants have at most the limit left, by the highest totals in
-    /// the journal.
+    /// Checks that the unspent amounts of the author's usable grants, according to the journal, add
+    /// up to at most the offline limit.
     fn check_exposure(&mut self, bank: u32, key: PublicKey) {
         let now = self.bank_now(bank);
         let Some(held) = &self.hosts[bank as usize].bank else { return };
         let Some(author) = held.authors().get(&key) else { return };
-        // A restored journal may lack the grant under which the log continued.
+        // A journal restored from a backup may lack the grant that the author's latest log entry
+        // uses.
         let reached = author.tips.get(&Class::Money).map(|tip| tip.serial);
         let live = author.grants.values().filter(|it| {
             let passed = reached > Some(it.grant.serial);

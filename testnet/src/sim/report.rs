@@ -9,7 +9,7 @@ pub struct Counters {
     pub payments: u64,
     /// Payments by honest payers that were split into several log entries.
     pub in_parts: u64,
-    /// Recalls, in which a phone returned its whole offline balance to its account.
+    /// Requests in which a phone returned its whole offline balance to its account.
     pub recalls: u64,
     /// Payments from honest payers that honest payees accepted.
     pub accepted: u64,
@@ -21,7 +21,8 @@ pub struct Counters {
     pub double_spends: u64,
     /// Double-spend proofs recorded by banks.
     pub proofs: u64,
-    /// Amount paid from bank guarantees, including provisional payments, in minor units.
+    /// Amount that banks paid from their own funds to payees of double spends, including
+    /// provisional payments, in minor units.
     pub guaranteed: u64,
     /// Restarts of a bank from a stale backup of its journal.
     pub restored: u64,

@@ -2,9 +2,9 @@
 //! in `docs/operating/rebuild.md`.
 //!
 //! A bank halts if it receives records of its own that are newer than its journal, or if its
-//! operations file is ahead of the journal. The operator puts the newer journal back if it is
-//! found, and otherwise rebuilds from the operations file. The bank then resumes with version
-//! numbers above those that it has seen.
+//! operations file (a second copy of deposits and holds) is ahead of the journal. The operator puts
+//! the newer journal back if it is found, and otherwise rebuilds from the operations file. The bank
+//! then resumes with version numbers above those that it has seen.
 
 mod operations;
 
@@ -18,10 +18,11 @@ use super::world::World;
 use hundi_engine::Control;
 use hundi_journal::input::Input;
 
-/// Maximum delay before an operator attends to a halted bank. Without cash deposits, the delay is
-/// exactly this.
+/// Maximum delay before an operator starts to recover a halted bank. In scenarios without cash
+/// deposits, the delay is exactly this.
 const OPERATOR_MS: u64 = 300_000;
-/// Maximum resume attempts per operator visit. It exceeds the number of records that a run signs.
+/// Maximum number of times that an operator resumes a bank that keeps halting. Exceeds the number
+/// of records that a run signs.
 const RESUMES_MAX: u32 = 100_000;
 
 impl World {
@@ -62,8 +63,8 @@ impl World {
         let host = &mut self.hosts[bank as usize];
         let replaced = host.replace_journal(books);
         let mut books = ObservedJournal::new(self.network.id(), host.number);
-        // Set this before replaying, because the copy may itself have paid entries that an earlier
-        // journal settled.
+        // Set this before replaying the events, because the restored journal may also have paid
+        // entries that an earlier journal settled.
         let former = &self.truth.books[bank as usize];
         books.losses.settled_before = &former.losses.settled_before | &former.settled;
         books.missing_operations =
@@ -79,7 +80,7 @@ impl World {
         replaced
     }
 
-    /// Schedules an operator's visit to a halted bank, unless one is pending.
+    /// Schedules the operator's recovery of a halted bank, unless one is pending.
     pub(super) fn call_operator(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         if !std::mem::replace(&mut host.operator_called, true) {
@@ -90,8 +91,9 @@ impl World {
         }
     }
 
-    /// Recovers a halted bank. Puts the newer journal back if there is one, rebuilds if the
-    /// operations file is ahead, and otherwise resumes until the bank stays running.
+    /// Recovers a halted bank. Puts the newer journal back if there is one, rebuilds the journal if
+    /// it lacks deposits or holds from the operations file, and otherwise resumes the bank until it
+    /// stays running.
     pub(super) fn recover_halted_bank(&mut self, bank: u32) {
         self.hosts[bank as usize].operator_called = false;
         if !self.hosts[bank as usize].is_stopped() {
@@ -137,8 +139,9 @@ impl World {
         }
     }
 
-    /// Rebuilds the journal from the gateways' stored items and the operations file. During the
-    /// fault phase the file may be unavailable, and the bank must then halt again.
+    /// Rebuilds the journal from the gateways' stored items and the second copy of deposits and
+    /// holds (operations file). While faults are being injected the file may be unavailable, and
+    /// the bank must then halt again.
     fn rebuild_journal(&mut self, bank: u32) {
         let durable = self.hosts[bank as usize].crash(usize::MAX);
         self.check_committed(bank, &durable);

@@ -1,8 +1,9 @@
 //! Experiment: compares fixed offline limits with limits based on risk scores, for a population
 //! over six months.
 //!
-//! It uses the real bank, including renewals and the loss rule, and signs every payment. The people
-//! and their phones are synthetic; see `docs/internals/simulator.md` for what the results can show.
+//! It uses the real bank, including limit renewals and the rules for paying double spends, and
+//! signs every payment. The people and their phones are synthetic; see
+//! `docs/internals/simulator.md` for what the results can show.
 
 use super::random::{Purpose, derive_rng};
 use crate::town::process::check_interrupted;
@@ -29,7 +30,7 @@ use std::time::Instant;
 
 const START: u64 = 1_767_225_600;
 const HOUR: u64 = 3_600;
-/// Days of activity, and the further days until all claim periods have ended.
+/// Days of activity, and the further days until all deadlines for claiming payments have passed.
 const DAYS: (u64, u64) = (180, 12);
 /// Number of shops at which a double spender spends its whole offline balance.
 const SHOPS: usize = 4;
@@ -41,7 +42,8 @@ const UNIT: u64 = 100;
 pub enum Limits<'c> {
     /// The same fixed limit for everybody, in major units.
     ByHand(u32),
-    /// A limit from the default tiers, by the customer's score on this scorecard.
+    /// A limit taken from the default tiers, according to the customer's risk score on this
+    /// scorecard.
     ByScore(&'c Card),
 }
 
@@ -113,15 +115,15 @@ struct Citizen {
     rng: SeededRng,
     phone: Person,
     life: AccountHistory,
-    /// Mean hours between contacts with the bank, and between payments.
+    /// Mean hours between syncs with the bank, and mean hours between payments.
     every_h: (u64, u64),
     /// Typical payment amount, in major units.
     usual: u64,
     /// When the customer double-spends, if ever.
     cheats_at: Option<u64>,
     next_contact: u64,
-    /// The spending grants known to the phone. `unsent` holds the entries signed since its last
-    /// contact.
+    /// The spending grants known to the phone. `unsent` holds the log entries signed since its last
+    /// sync with the bank.
     grants: Vec<Grant>,
     unsent: Vec<Vec<u8>>,
 }
@@ -171,8 +173,8 @@ impl Citizen {
         }
     }
 
-    /// Returns each usable grant of the offline limit, with its remaining amount. Using the newer
-    /// grant ends the older one.
+    /// Returns each usable spending grant with its remaining amount. The offline limit consists of
+    /// two grants, and spending from the newer one invalidates the older.
     fn usable_grants(&self, now: u64) -> Vec<(Serial, u64)> {
         let reached = self.phone.log.last().map_or(Serial::ENROLMENT, |it| it.serial);
         let live =
@@ -182,8 +184,8 @@ impl Citizen {
             .collect()
     }
 
-    /// Signs a payment, split across both grants if necessary. Returns its parts, or none if the
-    /// balance is too low.
+    /// Signs a payment, split across both spending grants if necessary. Returns the ID and amount
+    /// of each log entry, or none if the balance is too low.
     fn pay(&mut self, shop: Payee, mut minor: u64, now: u64) -> Vec<(Hash, u64)> {
         let halves = self.usable_grants(now);
         if halves.iter().map(|(_, left)| left).sum::<u64>() < minor {

@@ -53,7 +53,7 @@ pub struct Scenario {
     pub expiry_minutes: u32,
     /// Time after a grant expires during which the bank still honours its payments.
     pub claim_minutes: u32,
-    /// Phones replicate the payments of one in 2ⁿ authors, as in the engine's setting of this name.
+    /// Sharding: each phone replicates the payments of one in 2ⁿ authors. 0 replicates all authors.
     pub scope_bits: u8,
     /// Geography and radio parameters.
     pub radio: Radio,
@@ -67,7 +67,8 @@ pub struct Scenario {
     /// payments' outcomes.
     #[serde(default)]
     pub visits: bool,
-    /// Numbers of phones with special usage patterns.
+    /// Numbers of phones with special usage patterns, such as being online only or switched off for
+    /// days.
     #[serde(default)]
     pub ways: Ways,
 }
@@ -98,8 +99,8 @@ impl Scenario {
         let drawn = rng.pick(&[30, 45, 60, 90]).unwrap_or(60);
         let minutes = fixed.hours.map_or(drawn, |hours| 60 * hours);
         let mut scenario = Self::random(&mut rng, nodes, gateways, minutes);
-        // A recorded scenario always has `radio`. Add no random extras to it, so that older
-        // recordings stay reproducible.
+        // A scenario from a recording always has a `radio` field. Add no random extras to such a
+        // scenario, so that older recordings stay reproducible.
         let recorded = fixed.parts.as_ref().is_some_and(|parts| parts.get("radio").is_some());
         if !recorded {
             scenario.add_random_extras(&mut derive_rng(seed, Purpose::WaysMix));
@@ -164,8 +165,8 @@ impl Scenario {
         }
     }
 
-    /// Adds usage patterns, bank visits and further adversaries. They use a separate PRNG stream,
-    /// so that scenarios recorded without them stay reproducible.
+    /// Adds special usage patterns, the final sync with the banks, and further adversaries. They
+    /// use a separate PRNG stream, so that scenarios recorded without them stay reproducible.
     fn add_random_extras(&mut self, rng: &mut SeededRng) {
         self.ways = Ways::random(rng, self.nodes);
         self.visits = true;

@@ -43,8 +43,8 @@ pub(super) struct ScriptState {
     proven: BTreeMap<AuthorId, Arrivals>,
     /// When each node reported a payment as settled.
     settled: BTreeMap<Hash, Arrivals>,
-    /// The last parcel of items that a courier received from the village hub. `receiving`
-    /// reassembles the next one.
+    /// The last bundle of items that the village hub sent to a phone for carrying to the bank.
+    /// `receiving` reassembles the next one.
     pub(super) parcel: Option<Parcel>,
     pub(super) receiving: ParcelReceiver,
 }

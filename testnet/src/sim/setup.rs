@@ -36,7 +36,8 @@ use std::rc::Rc;
 
 /// Period over which the nodes' first radio scans are spread.
 const STARTUP_SPREAD_MS: u64 = 60_000;
-/// Replication scope of a browser wallet, which stores only its own records.
+/// Sharding setting of a browser wallet: replicating one in 2⁶⁴ authors means that it stores only
+/// its own records.
 const BROWSER_SCOPE_BITS: u8 = 64;
 
 impl World {
@@ -110,8 +111,8 @@ impl World {
                 config.is_box = node == BOX;
                 config.scope_bits = if config.is_box { 0 } else { BROWSER_SCOPE_BITS };
             }
-            // Some phones evict all authors from memory after every call, which must not change
-            // their behaviour.
+            // Some phones evict every author's cached state from memory after each engine call,
+            // which must not change their behaviour.
             if node.is_multiple_of((scenario.nodes / 8).max(3)) {
                 config.resident_authors = 0;
             }
@@ -184,7 +185,8 @@ impl World {
         self.truth.books.push(ObservedJournal::new(self.network.id(), number));
         self.recorder.add_bank(self.seed, number);
         self.start_bank(bank);
-        // Fund the guarantee pool for all grants, or the last ones issued would get no guarantee.
+        // Fund the bank's double-spend guarantee pool for all grants, or the last ones issued would
+        // get no guarantee.
         let grants = u64::from(self.scenario.nodes / 10).max(100);
         self.operate(bank, OperationKind::Provision, grants * LIMIT)
     }

@@ -9,8 +9,8 @@ use hundi_seeded::SeededRng;
 use serde::{Deserialize, Serialize};
 
 const DAY_MS: u64 = 24 * 3_600_000;
-/// Interval between a bank's bulletins during idle periods. Bank time would not follow a larger
-/// clock jump.
+/// Interval between a bank's signed time bulletins while idle time is skipped. Nodes would not
+/// accept a larger jump in the bank's time.
 const QUIET_MS: u64 = 3 * 3_600_000;
 /// Time simulated per skipped day: just enough for daily tasks to run.
 const SLEPT_DAY_MS: u64 = 2_000;
@@ -21,7 +21,8 @@ const STALL_MS: u64 = 20_000;
 const SWITCH_OFF_MS: u64 = 450;
 /// Number of payment requests that a phone sends before it is switched off.
 const REQUESTS_LEFT: u32 = 3;
-/// A small phone replicates the payments of one in 2ⁿ authors.
+/// Sharding setting of a phone with little storage, which replicates the payments of one in 2ⁿ
+/// authors.
 const SMALL_SCOPE_BITS: u8 = 2;
 
 /// Numbers of phones with special usage patterns. They are assigned from the last phone backwards,
@@ -35,8 +36,8 @@ pub struct Ways {
     pub alone: u32,
     /// Phones that are switched off during the run, while others still pay their requests.
     pub away: u32,
-    /// Days until those phones are switched on again. Meanwhile other phones are idle, and banks
-    /// run only periodic tasks.
+    /// Days until the `away` phones are switched on again. Meanwhile other phones are idle, and
+    /// banks run only periodic tasks.
     pub away_days: u32,
     /// Phones that replicate the payments of only one in four authors.
     pub small: u32,
@@ -44,7 +45,8 @@ pub struct Ways {
     pub steady_percent: u8,
     /// Phones with a self-renewing offline limit.
     pub standing: u32,
-    /// Cash deposits per hour at each bank. If non-zero, half of the banks keep an operations file.
+    /// Cash deposits per hour at each bank. If non-zero, half of the banks keep a second copy of
+    /// them in an operations file.
     pub cash: u32,
     /// If set, the first phone is a village hub (box), and all others are browser wallets with
     /// self-renewing limits. Only scripted experiments can link them.
@@ -52,11 +54,12 @@ pub struct Ways {
     pub village: Option<Village>,
 }
 
-/// The offline allowance that a bank sets for a village with a hub (box).
+/// The terms of the offline limits that a bank sets for phones in a village without internet
+/// access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Village {
-    /// Maximum number of payments that a phone makes before it gets the bank's response.
+    /// Maximum number of payments that a phone may make before it needs a response from the bank.
     pub payments: u8,
     /// Lifetime of a phone's offline limit, in days.
     pub days: u8,
@@ -101,15 +104,15 @@ impl Ways {
         }
     }
 
-    /// Returns a phone's replication scope. Every second phone is small, up to the configured
-    /// number.
+    /// Returns a phone's sharding setting: it replicates one in 2ⁿ authors. Every second phone is
+    /// sharded, up to `self.small` phones.
     pub(super) fn scope_bits(&self, behind: u32) -> u8 {
         let small = behind % 2 == 1 && behind / 2 < self.small;
         if small { SMALL_SCOPE_BITS } else { 0 }
     }
 
-    /// Whether a phone has a self-renewing limit. Two phones in three do, up to the configured
-    /// number.
+    /// Whether a phone's offline limit renews automatically. True for two phones in three, up to
+    /// `self.standing` phones.
     pub(super) fn has_standing(&self, behind: u32) -> bool {
         self.village.is_some() || !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
     }
@@ -179,8 +182,8 @@ impl World {
         self.schedule.after(SLEPT_DAY_MS, Event::Sleeps { days: days - 1 });
     }
 
-    /// Skips `ms` milliseconds without events, except that banks sign bulletins. Without those,
-    /// bank time would not advance and nothing would expire.
+    /// Skips `ms` milliseconds in which nothing happens except that banks sign time bulletins.
+    /// Without those, nodes would see no time pass and nothing would expire.
     pub(super) fn skip_idle_time(&mut self, ms: u64) {
         let until_ms = self.now_ms() + ms;
         while self.now_ms() < until_ms {

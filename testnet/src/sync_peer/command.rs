@@ -33,7 +33,7 @@ pub(super) enum Command {
 pub(super) struct Opening {
     pub(super) initiator: bool,
     pub(super) handshake_hash: [u8; 32],
-    /// Whether to reconcile even if both sides' fingerprints match.
+    /// Whether to run set reconciliation even if the hashes of both sides' records match.
     pub(super) force: bool,
     /// Whether the initiator already knows that the two sides' records differ.
     pub(super) differs: bool,
@@ -57,13 +57,14 @@ pub(super) enum LineError {
     /// The field is not a valid author ID.
     #[error("an author is 34 bytes: bank, key")]
     Author,
-    /// The fields are not a valid scope range.
+    /// The fields are not a valid range of authors for the `scope` command.
     #[error("a range is 0 to 64 bits and their bytes, zero beyond these bits")]
     Range,
     /// The handshake hash has the wrong length.
     #[error("a handshake hash is 32 bytes")]
     HandshakeHash,
-    /// A responder was given `differs`, which applies only to the initiator's opening message.
+    /// The `differs` flag was given to the responder of a session, but applies only to the
+    /// initiator.
     #[error("differs is for the initiator")]
     Differs,
     /// A command arrived before `network`.
@@ -72,7 +73,7 @@ pub(super) enum LineError {
     /// `network` was given a second time.
     #[error("there is a network already")]
     NetworkTwice,
-    /// `own` or `scope` arrived after the first item or session.
+    /// An `own` or `scope` command arrived after the first item or sync session.
     #[error("own and scope come before the first item and the first session")]
     TooLate,
     /// A message arrived before any `open`.
@@ -116,8 +117,8 @@ fn parse_hex(field: &str) -> Result<Vec<u8>, LineError> {
     HEXLOWER.decode(field.as_bytes()).map_err(|_| LineError::Hex)
 }
 
-/// Parses a scope range in its wire form: the prefix has exactly as many bytes as `bits` needs, and
-/// is omitted for 0 bits.
+/// Parses a range of authors, given as a bit count and a prefix. The prefix has exactly as many
+/// bytes as `bits` needs, and is omitted for 0 bits.
 fn parse_range(bits: &str, prefix: &[&str]) -> Result<Range, LineError> {
     let number: u8 = bits.parse().map_err(|_| LineError::Range)?;
     let prefix = match prefix {

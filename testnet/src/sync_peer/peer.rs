@@ -22,7 +22,8 @@ pub(super) struct Peer {
     scope: Range,
     replica: Replica,
     items: BTreeMap<Key, Vec<u8>>,
-    /// Whether an item or session has been processed. After that, `own` and `scope` cannot change.
+    /// Whether an item or sync session has been processed. After that, the `own` and `scope`
+    /// commands are rejected.
     begun: bool,
     link: Option<Link>,
 }
@@ -37,8 +38,8 @@ struct Link {
 }
 
 impl Link {
-    /// Ends the current session, but keeps the set of cached items that it has offered to the
-    /// remote peer.
+    /// Ends the current sync session, but remembers which best-effort items it offered to the
+    /// remote peer, so that they are not offered again.
     fn end(&mut self) {
         if let Some(session) = self.session.take() {
             self.offered = session.into_offered();
@@ -104,8 +105,8 @@ impl Peer {
         Ok(())
     }
 
-    /// Recreates the empty replica with the current scope and own authors, whose items are kept
-    /// even outside the scope.
+    /// Recreates the empty replica so that it stores the configured range of authors, plus the
+    /// node's own authors even outside that range.
     fn reset_replica(&mut self) {
         self.replica = Replica::scoped(self.network.clone(), self.scope, self.own.clone());
     }

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 /// Selects the same targets for Cargo and for nextest, so that both use one build.
 pub(crate) const TARGETS: [&str; 2] = ["--workspace", "--tests"];
-/// The binary whose tests honour `HUNDI_TEST_POSTGRES`.
+/// The test binary whose tests run against PostgreSQL if `HUNDI_TEST_POSTGRES` is set.
 const GATEWAY_API: &str = "hundi-gateway::it";
 
 /// A compiled test binary.

@@ -24,8 +24,8 @@ fn slow_checks() -> impl Iterator<Item = &'static Check> {
     CHECKS.iter().filter(|it| is_slow(it.suite))
 }
 
-/// Returns the total number of shards: the test shards, one per slow check, and one for the
-/// previous release.
+/// Returns the total number of CI shards: the test shards, one per slow shell check, and one for
+/// the tests that need the previous release.
 pub(crate) fn shards() -> usize {
     TEST_SHARDS + slow_checks().count() + 1
 }

@@ -1,5 +1,6 @@
-//! Runs stages: keeps the output of each in a log, and reports times and failures. Tests run under cargo-nextest where it is
-//! installed, and under Rust's own harness otherwise.
+//! Runs the stages of a test run: keeps the output of each in a log, and reports times and
+//! failures. Tests run under cargo-nextest where it is installed, and under Rust's own harness
+//! otherwise.
 
 use crate::inventory::{Binary, TARGETS, Test};
 use crate::need::on_path;

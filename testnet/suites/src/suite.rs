@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn declaration_yields_suite_and_prerequisites() {
+    fn ignore_reason_parses_into_suite_and_prerequisites() {
         assert_eq!(parse_declaration("long: thousands of sets").unwrap(), ("long", vec![]));
         assert_eq!(
             parse_declaration("quick: needs chromium, page").unwrap(),
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_declarations_are_rejected() {
+    fn malformed_ignore_reasons_are_rejected() {
         for text in
             ["", "flaky", "later: too slow", "browser: needs firefox", "browser: needs page,axe"]
         {
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn checks_name_known_suites_and_needs() {
+    fn shell_checks_refer_to_known_suites_and_prerequisites() {
         for check in CHECKS {
             assert!(named(check.suite).is_ok(), "{check:?}");
             assert!(check.needs.iter().all(|it| need::named(it).is_some()), "{check:?}");

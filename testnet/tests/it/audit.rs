@@ -60,7 +60,7 @@ fn settlement_index(facts: &Facts) -> usize {
 }
 
 #[test]
-fn recording_is_complete_and_passes_audit() {
+fn unmodified_simulation_recording_is_complete_and_passes_audit() {
     let facts = recorded_run();
     let bank = &facts.banks[0];
     assert!(facts.liveness && facts.honest.len() >= 7);
@@ -98,7 +98,7 @@ fn unpaid_honest_payee_is_detected() {
 }
 
 #[test]
-fn settlement_above_limit_is_detected() {
+fn settlement_above_offline_limit_is_detected() {
     assert_violation(Invariant::Solvency, "with limit", |facts| {
         let at = settlement_index(facts);
         for posting in &mut facts.banks[0].transactions[at].postings {
@@ -119,7 +119,7 @@ fn unbalanced_journal_is_detected() {
 }
 
 #[test]
-fn exactly_once_violations_are_detected() {
+fn duplicate_changed_or_unfounded_settlement_is_detected() {
     assert_violation(Invariant::ExactlyOnce, "of a promise of", |facts| {
         let twice = facts.banks[0].transactions[settlement_index(facts)].clone();
         facts.banks[0].transactions.push(twice);
@@ -136,7 +136,7 @@ fn exactly_once_violations_are_detected() {
 }
 
 #[test]
-fn missing_proof_or_freeze_is_detected() {
+fn missing_double_spend_proof_or_freeze_is_detected() {
     assert_violation(Invariant::Evidence, "holds no proof", |facts| {
         let items = facts.items.clone();
         let core = facts.moments[0].nodes[1].core.as_mut().unwrap();
@@ -149,7 +149,7 @@ fn missing_proof_or_freeze_is_detected() {
 }
 
 #[test]
-fn unsafe_signing_by_honest_device_is_detected() {
+fn unpersisted_or_conflicting_entries_from_honest_device_are_detected() {
     assert_violation(Invariant::NoFraming, "was not durable before", |facts| {
         facts.departures[0].step = 0;
     });
@@ -164,14 +164,14 @@ fn unsafe_signing_by_honest_device_is_detected() {
 }
 
 #[test]
-fn oversized_replica_is_detected() {
+fn node_storing_too_many_entries_is_detected() {
     assert_violation(Invariant::Bounded, "core entries", |facts| {
         facts.moments[0].nodes[1].counters.as_mut().unwrap().core_entries = 10_000;
     });
 }
 
 #[test]
-fn loss_rule_violations_are_detected() {
+fn early_reserve_release_or_unjustified_rejection_is_detected() {
     assert_violation(Invariant::LossRule, "before the end of claims", |facts| {
         let mut released = facts.banks[0].transactions.iter_mut().filter(|one| {
             let from_reserve = |posting: &Posting| {

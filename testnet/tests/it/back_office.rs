@@ -127,15 +127,16 @@ impl BackOffice {
         let _made: Value = run_json(&binaries.gateway, &home, &init).unwrap();
         let time = now() - 1;
         seed_journal(&home, time);
-        // Tick every second, so that the reviewer promptly sees a claim period end during the test.
+        // Run the gateway's periodic tasks every second, so that the deadline for claiming payments
+        // takes effect promptly during the test.
         let settings = home.join("gateway.toml");
         let before = std::fs::read_to_string(&settings).unwrap();
         std::fs::write(&settings, format!("{before}\ntick_s = 1\n")).unwrap();
         let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
         let log = dir.path().join("bank.log");
         let gateway = Process::start(&binaries.gateway, &home, &log, &args).unwrap();
-        // The gateway treats a journal that it did not create as a restored copy, so it must be
-        // resumed.
+        // The gateway treats a journal that it did not create as a restored backup, and signs
+        // nothing until it is told to resume.
         let _resumed: Value = gateway.client().post("/v1/resume", &json!({})).unwrap();
         Self { gateway, dir, end_of_last_month: end_of_last_month(time) }
     }
@@ -182,7 +183,7 @@ impl BackOffice {
         let file = container::encode(items.iter().map(Vec::as_slice)).unwrap();
         let path = self.dir.path().join("items");
         std::fs::write(&path, file).unwrap();
-        // Ignore the exit status, which is non-zero if a payment is contested.
+        // Ignore the exit status, which is non-zero if a payment is part of a double spend.
         self.command(&["submit", path.to_str().unwrap()]);
     }
 
@@ -195,12 +196,13 @@ impl BackOffice {
     }
 
     /// Submits two payments from Asha to Ravi (₹12.50 and ₹7) and a double spend by a cloned phone,
-    /// whose claim period ends within seconds. Returns the cloned phone's author ID.
+    /// whose deadline for claiming payments passes within seconds. Returns the cloned phone's
+    /// author ID.
     pub(crate) fn submit_sample_payments(&self) -> String {
         let (mut asha, _) = self.enrol_customer("Asha", 11, 3_600);
         let (ravi, _) = self.enrol_customer("रवि की चाय <b>", 12, 3_600);
-        // The claim period must be long enough for the payments to reach the bank on a busy
-        // machine.
+        // The 15-second deadline for claiming payments must leave them time to reach the bank on a
+        // busy machine.
         let (mut copied, _) = self.enrol_customer("Chandra", 13, 15);
         let paid = [1_250, 700].map(|minor| asha.pay(&ravi, minor).item);
         self.submit(&paid);
@@ -229,7 +231,7 @@ pub(crate) fn click_link(window: &Window<'_>, text: &str) {
 
 #[test]
 #[ignore = "quick: needs chromium"]
-fn staff_find_payment_then_close_review_and_month() {
+fn staff_find_payment_resolve_double_spend_and_close_month() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let end = &desk.end_of_last_month;
     let cheat = desk.submit_sample_payments();
@@ -252,7 +254,8 @@ fn staff_find_payment_then_close_review_and_month() {
     meera.sees("Payment of ₹12.50").unwrap();
     meera.sees("Your payment has arrived").unwrap();
 
-    // After the claim period ends, one reviewer requests closing the review and a second approves.
+    // After the deadline for claiming payments, one reviewer asks to close the double-spend review
+    // and a second approves.
     loop {
         let case: Value = desk.client().get(&format!("/v1/cases/{cheat}")).unwrap();
         if case["claim_until"].as_u64().unwrap() + 1 < now() {
@@ -279,8 +282,8 @@ fn staff_find_payment_then_close_review_and_month() {
     let case = || desk.client().get::<Value>(&format!("/v1/cases/{cheat}")).unwrap();
     until("the review is closed", || case()["closed"].is_u64());
 
-    // Close all of last month's days in one step. Their totals must include only last month's
-    // deposit.
+    // Close the books for all of last month's days in one step. Their totals must include only last
+    // month's deposit.
     click_link(&meera, "Books");
     click_link(&meera, "Days");
     meera.run(&format!("location.hash = '#/books/days?close={end}'")).unwrap();
@@ -298,7 +301,7 @@ fn staff_find_payment_then_close_review_and_month() {
     assert_eq!(paid_in(&days), 70_000, "{days}");
 }
 
-/// Fills in a change request form with a reason, submits it and waits for "Done".
+/// Fills in a back-office form and the reason for the change, submits it and waits for "Done".
 fn submit_form(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: &str) {
     for (field, text) in fields {
         window.write(&format!("#field-{field}"), text).unwrap();
@@ -310,7 +313,7 @@ fn submit_form(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: 
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn back_office_explains_refusal_and_runs_cli_tasks() {
+fn back_office_explains_refused_payment_and_offers_cli_operations() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let (mut asha, account) = desk.enrol_customer("Asha", 11, 3_600);
     let long = "श्रीमती सावित्रीबाई रामचंद्र कुलकर्णी की चाय और नाश्ते की दुकान, पुराना बाज़ार";
@@ -339,7 +342,7 @@ fn back_office_explains_refusal_and_runs_cli_tasks() {
         window.sees("A cheque, by the machine").unwrap();
         screenshot("machine");
 
-        // Issue a bearer grant to a key that the bank has not seen before.
+        // Issue a spending grant to a key that is not enrolled at the bank (a bearer grant).
         let status: Value = desk.client().get("/v1/status").unwrap();
         let text = |name: &str| status[name].as_str().unwrap().parse().unwrap();
         let voucher = Person::new(
@@ -398,7 +401,7 @@ fn back_office_explains_refusal_and_runs_cli_tasks() {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn cli_change_requests_display_and_deposit_is_correctable() {
+fn back_office_shows_cli_changes_and_corrects_deposit() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let [(asha, account), (_, other)] =
         [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| desk.enrol_customer(name, seed, 3_600));
@@ -466,7 +469,7 @@ fn cli_change_requests_display_and_deposit_is_correctable() {
 #[ignore = "browser: needs chromium"]
 fn search_finds_customer_by_id_and_deposit_by_slip() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
-    // The change request that opens an account has the same ID as the account.
+    // Opening an account creates a change request (audit record) with the same ID as the account.
     desk.command(&["account", "open", "Binu", "--currency", "INR"]);
     let found: Value = desk.client().get("/v1/accounts?search=binu").unwrap();
     let account = found["accounts"][0]["account"].as_str().unwrap();
@@ -528,12 +531,12 @@ pub(crate) fn create_family(bank: &Counter) -> (String, Value, [Value; 2]) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn back_office_shows_limit_capped_by_guardian() {
+fn back_office_shows_offline_limit_capped_by_guardian() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();
     let (purse, _, [guardian, tara]) = create_family(&bank);
 
-    // The "More" menu offers both the merchant and the guardian action.
+    // The customer's "More" menu offers both the action for merchants and the one for guardians.
     let meera = log_in_staff(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
     meera.run(&format!("location.hash = '#/customers/{purse}'")).unwrap();
     meera.sees("More").unwrap();

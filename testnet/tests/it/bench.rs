@@ -109,11 +109,11 @@ fn mesh_bench_reports_latency_under_load() {
     assert!(load["ratio_to_engine"].is_number(), "{report}");
 }
 
-/// Connects more phones over real sockets than a gateway serves unfiltered. At this small size,
-/// only counts are checked.
+/// Connects enough phones, over real sockets, that the gateway must send each only the records that
+/// concern it. At this small size, only counts are checked.
 #[test]
 #[ignore = "long: a bench"]
-fn crowd_bench_meets_its_targets() {
+fn connected_clients_bench_meets_its_targets() {
     let args = ["bench", "crowd", "--json", "--quick", "--seconds", "1"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();
     let progress = String::from_utf8_lossy(&output.stderr);

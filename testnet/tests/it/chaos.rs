@@ -23,8 +23,8 @@ fn processes_survive_kills_full_disk_and_corruption() {
     assert_eq!(done, (36, 9, 18), "{report}\n{progress}");
     assert_eq!(number("corruptions_refused") + number("corruptions_recovered"), 18, "{report}");
     assert!(number("payments") > 0 && number("entries") > 0 && number("audits") > 5);
-    // Some payments must have been accepted by their payee in time, so that this case is covered
-    // too.
+    // Some payers must have received their payee's acceptance during the run, so that the survival
+    // of acceptances is tested too.
     assert!(number("payments_received") > 0, "{report}");
 
     // Power cuts and a full disk both need a dedicated disk. If none can be mounted, the report

@@ -13,13 +13,13 @@ use serde_json::json;
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn new_gateway_settles_between_old_and_new_init_devices() {
+fn new_gateway_settles_between_old_and_new_cli_devices() {
     settles_on_every_route(Current, [(Previous, Init), (Current, Init)]);
 }
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn new_gateway_settles_between_old_and_new_joined_devices() {
+fn new_gateway_settles_between_old_and_new_invited_devices() {
     for [old, new] in [[Join, Join], [Join, Init], [Init, Join]] {
         settles_on_every_route(Current, [(Previous, old), (Current, new)]);
     }
@@ -27,13 +27,13 @@ fn new_gateway_settles_between_old_and_new_joined_devices() {
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_gateway_settles_between_new_init_devices() {
+fn old_gateway_settles_between_new_cli_devices() {
     settles_on_every_route(Previous, [(Current, Init), (Current, Init)]);
 }
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_gateway_settles_between_new_joined_devices() {
+fn old_gateway_settles_between_new_invited_devices() {
     for other in [Join, Init] {
         settles_on_every_route(Previous, [(Current, Join), (Current, other)]);
     }
@@ -41,20 +41,20 @@ fn old_gateway_settles_between_new_joined_devices() {
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_devices_refuse_a_frozen_payer() {
+fn previous_release_devices_refuse_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&[], 0);
 }
 
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_scoped_devices_refuse_a_frozen_payer() {
+fn old_devices_with_partial_replica_refuse_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
 }
 
-/// The previous release's sync session header cannot carry more than about 750 freezes.
+/// Uses more freezes than the roughly 750 that fit in the previous release's sync session header.
 #[test]
 #[ignore = "compatibility: needs previous-release"]
-fn old_scoped_devices_refuse_one_of_901_frozen_payers() {
+fn old_partial_replicas_refuse_one_of_901_frozen_payers() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 900);
 }
 
@@ -82,9 +82,9 @@ fn payments_settle_between_old_and_new_banks() {
         }
     }
 
-    // Use only payers enrolled with `hundi join`. In the previous release, a bank checkpoint can
-    // overtake the gossip of a payer enrolled with `hundi init`, and a remote payee at another bank
-    // then never sees the payment.
+    // Use only payers enrolled with `hundi join`. In the previous release, the bank's settlement
+    // record can overtake the payment of a payer enrolled with `hundi init`, and a payee at another
+    // bank then never sees that payment.
     println!("through the gateways only");
     for device in [&binu, &ravi] {
         device.disconnect();
@@ -125,8 +125,9 @@ fn settles_on_every_route(gateway: Release, devices: [(Release, Enrolment); 2]) 
     expect_all(&pay_each_other(&asha, &ravi), "settled");
 
     settles_after_paying_offline(&asha, &ravi, [true, true]);
-    // Devices enrolled with `hundi join` share one uplink and go offline together. Relaying through
-    // the other device can therefore be tested only if one of them used `hundi init`.
+    // Devices enrolled with `hundi join` share one proxy to the gateway and go offline together.
+    // Relaying through the other device can therefore be tested only if one of them used
+    // `hundi init`.
     if !matches!(devices, [(_, Join), (_, Join)]) {
         for online in [[true, false], [false, true]] {
             settles_after_paying_offline(&asha, &ravi, online);

@@ -76,7 +76,7 @@ fn is_unobscured(window: &Window<'_>, selector: &str) -> bool {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn guardian_block_is_visible_in_back_office() {
+fn payments_blocked_by_guardian_are_shown_in_back_office() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();
     let (purse, account, [guardian, tara]) = create_family(&bank);
@@ -147,7 +147,7 @@ fn guardian_block_is_visible_in_back_office() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn customer_freezes_phone_transfers_and_pays_contact() {
+fn customer_freezes_lost_phone_moves_money_and_pays_contact() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _stolen = bank.welcome(&driver, "Asha", false).unwrap();
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
@@ -215,8 +215,8 @@ fn customer_freezes_phone_transfers_and_pays_contact() {
     asha.until(is_saved, "a file").unwrap();
 }
 
-/// Creates a funded account with a login for `phone`. Returns the account ID, the holder ID and the
-/// link for setting a password.
+/// Creates a funded account with a login for the phone number `phone`. Returns the account ID, the
+/// login's ID and the link for setting a password.
 fn create_customer(bank: &Counter, name: &str, phone: &str, minor: u64) -> [String; 3] {
     let account = json!({ "name": name, "currency": "INR" });
     let opened: Value = bank.client().post("/v1/accounts", &account).unwrap();
@@ -300,7 +300,7 @@ fn each_tab_pays_from_its_own_login() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn guardian_and_ward_see_current_allowance() {
+fn guardian_and_dependant_see_current_allowance() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // Midnight in India, 18:30 UTC, would reset the day's allowance during the test.
     let hour = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / 3_600 % 24;
@@ -333,7 +333,7 @@ fn guardian_and_ward_see_current_allowance() {
     write("400");
     guardian.press("Save").unwrap();
     guardian.sees("Saved").unwrap();
-    // Every button also saves the values in the form.
+    // Pressing "Stop payments" or any other button also saves the allowance typed in the form.
     write("900");
     guardian.press("Stop payments").unwrap();
     shows("900", true);

@@ -42,7 +42,7 @@ impl Node {
 struct Endpoint {
     node: Node,
     session: Session,
-    /// Session outputs that have not been processed yet.
+    /// Outputs of the sync session that have not been processed yet.
     outs: VecDeque<Out>,
     /// Encoded frames waiting to be written to the peer.
     queue: VecDeque<u8>,
@@ -56,11 +56,11 @@ struct Endpoint {
 /// Statistics on one endpoint's writes.
 #[derive(Default)]
 struct WriteStats {
-    /// Number of full-size writes. `short` counts the smaller ones, which may occur only when no
-    /// output is pending.
+    /// Number of writes of the full write size. `short` counts the smaller ones, which may occur
+    /// only when no output is pending.
     full: usize,
     short: usize,
-    /// Number of times that the pending outputs were drained.
+    /// Number of times that the sync session's output queue ran empty.
     pauses: usize,
     queue_max: usize,
     frame_max: usize,

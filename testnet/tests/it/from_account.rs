@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 use tempfile::TempDir;
 
-/// Opens "Your account" from the keypad.
+/// Navigates from the wallet's keypad screen to "Your account".
 fn open_account(window: &Window<'_>) {
     window.press("until").unwrap();
     window.press("Your account").unwrap();
@@ -213,12 +213,12 @@ fn bank_with_worker_script(script: &str) -> (Counter, TempDir) {
     (bank, page)
 }
 
-/// Each payer has ₹50: two offline grants of ₹20, and ₹10 in the account. The payment of ₹30 loses
-/// every request and response once, the payment of ₹29 gets an older gateway's response, and the
-/// payment of ₹50 has no faults.
+/// Each payer has ₹50: two offline spending grants of ₹20, and ₹10 in the account. While paying
+/// ₹30, every request and response is lost once. The payment of ₹29 gets an older gateway's
+/// response, and the payment of ₹50 has no faults.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn payment_combining_reserve_and_balance_pays_once() {
+fn payment_from_offline_funds_plus_balance_is_charged_once() {
     let (bank, _page) = bank_with_worker_script(
         "const [reach, cuts] = [fetch, new Set()];
         const cut = (step) => { if (!cuts.has(step) && cuts.add(step)) throw new TypeError('lost'); };

@@ -68,7 +68,7 @@ fn gateway_reports_full_disk_serves_reads_and_recovers() {
 
 #[test]
 #[ignore = "power-cuts: needs mount"]
-fn full_mirror_disk_blocks_writes_without_data_loss() {
+fn full_journal_mirror_disk_blocks_writes_without_data_loss() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 256 << 20).unwrap();
     let (program, bank) = (Binaries::find().unwrap().gateway, dir.path().join("bank"));
@@ -87,7 +87,8 @@ fn full_mirror_disk_blocks_writes_without_data_loss() {
     assert!(run(&["account", "fund", account, "1"]).is_err());
     assert!(run(&["status"]).unwrap()["writes_refused"]["mirror"].is_string());
     disk.make_room().unwrap();
-    // The next write probe reattaches the mirror, and `status` shows that probe's result.
+    // The gateway's next test write reconnects the journal mirror, and `status` shows the result of
+    // that write.
     let fund = ["account", "fund", account, "2", "--reference", &"2".repeat(32)];
     until("the mirror takes writes", || run(&fund).is_ok());
     until("the warning ends", || run(&["status"]).unwrap()["writes_refused"].is_null());

@@ -20,7 +20,8 @@ const IMAGES: [&str; 2] = [
     include_str!("../../../docs/deploy/Dockerfile"),
     include_str!("../../../docs/deploy/Dockerfile.wallet"),
 ];
-/// The oldest version that the manifest supports, and the newest that the validator knows.
+/// Kubernetes versions to validate against: the oldest that the manifest supports, and the newest
+/// that the validator knows.
 const VERSIONS: [&str; 2] = ["1.27", "1.37"];
 const TO_JSON: &str =
     "import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(open(sys.argv[1])))))";
@@ -125,7 +126,7 @@ fn manifest_matches_kubernetes_schemas() {
 
 #[test]
 #[ignore = "packages: needs kubernetes"]
-fn selectors_ports_and_timeouts_agree() {
+fn manifest_selectors_ports_and_timeouts_are_consistent() {
     let resources = resources();
     let set = &of_kind(&resources, "StatefulSet")[0]["spec"];
     let (labels, pod) = (&set["template"]["metadata"]["labels"], &set["template"]["spec"]);
@@ -212,7 +213,8 @@ impl Pod<'_> {
     /// directories.
     fn command(&self, container: &Value, words: &[&str]) -> Command {
         let here = |value: &str| {
-            // The marker keeps one mount's replacement from matching another mount's path.
+            // Mark each replaced path with a NUL byte, so that a later mount's path cannot match
+            // inside it.
             let marked =
                 list(&container["volumeMounts"]).iter().fold(value.to_owned(), |all, it| {
                     all.replace(text(&it["mountPath"]), &format!("\0{}", text(&it["name"])))

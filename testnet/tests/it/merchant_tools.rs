@@ -15,7 +15,8 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-/// Long enough to generate and type-check a client on a busy machine.
+/// Timeout for an expected line of a program's output. Long enough to generate and type-check an
+/// API client on a busy machine.
 const LINE_TIMEOUT: Duration = Duration::from_secs(400);
 
 /// A program and its output. Dropping it kills the program and its children.
@@ -210,12 +211,12 @@ fn buy_and_refund_in_the_example_shop(language: &str) {
 
 #[test]
 #[ignore = "clients: needs python-client, script-linters"]
-fn python_shop_ships_once_and_refunds() {
+fn python_example_shop_ships_order_once_and_refunds() {
     buy_and_refund_in_the_example_shop("python");
 }
 
 #[test]
 #[ignore = "clients: needs typescript-client, script-linters"]
-fn typescript_shop_ships_once_and_refunds() {
+fn typescript_example_shop_ships_order_once_and_refunds() {
     buy_and_refund_in_the_example_shop("typescript");
 }

@@ -33,7 +33,7 @@ const FEATURES: &[Feature] = &[
     offline::FEATURE,
 ];
 
-/// The test that doubles as the entry point of gateway processes.
+/// Name of the test that also serves as the entry point of the gateway child processes.
 const HOST_TEST: &str = "oracle::a_short_run_pays_everybody_what_they_are_owed";
 
 #[test]
@@ -44,12 +44,12 @@ fn a_short_run_pays_everybody_what_they_are_owed() {
 
 #[test]
 #[ignore = "long: hundreds of steps, with restarts"]
-fn long_random_run_matches_model() {
+fn long_random_operation_sequence_matches_reference_model() {
     Plan { seed: 2, steps: 300, on_postgres: false, needs_every_outcome: true }.run();
 }
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn two_gateways_on_postgres_match_model() {
+fn two_gateways_on_postgres_match_reference_model() {
     Plan { seed: 3, steps: 150, on_postgres: true, needs_every_outcome: false }.run();
 }

@@ -225,8 +225,8 @@ async fn demo_pays_offline_and_detects_double_spend() {
             window.enter(None).unwrap();
             window.enter(frame).unwrap();
         };
-        // Toggles the bank or the road link, and waits until the demo stops showing "…" for the
-        // change in progress.
+        // Toggles the bank or the connection between the two villages, and waits until the demo
+        // stops showing "…" for the change in progress.
         let flip = |switch: &str| {
             at(None);
             window.run(&format!("document.getElementById('{switch}').click()")).unwrap();
@@ -273,7 +273,8 @@ async fn demo_pays_offline_and_detects_double_spend() {
         tap_here("Pay ₹10");
         at(ravi);
         window.sees("from Saraswati").unwrap();
-        // Meena's phone may already be relaying the payment, so accept either progress mark.
+        // Meena's phone may already be relaying the payment, so accept a status indicator with
+        // either one or two filled dots.
         let marks = ["●○○", "●●○"];
         let is_received = || window.text().map(|text| marks.iter().any(|it| text.contains(it)));
         window.until(is_received, "a payment that the bank has not heard of").unwrap();
@@ -295,7 +296,8 @@ async fn demo_pays_offline_and_detects_double_spend() {
         at(None);
         window.sees("Payments settled: 1").unwrap();
 
-        // Double-spend in two villages. Meena then carries the hill village's payment to the bank.
+        // Double-spend in two disconnected villages. Meena's phone then carries the payment from
+        // the village without a bank to the bank.
         flip("road");
         window.run("document.querySelectorAll('.copy')[1].click()").unwrap();
         phones(4);

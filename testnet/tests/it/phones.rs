@@ -37,7 +37,8 @@ pub(crate) fn save_screenshot(window: &Window<'_>, name: &str) {
     }
 }
 
-/// Switches a phone to the payer's home screen. The harness enrols every phone as a seller.
+/// Switches a wallet to the home screen for payers. The harness enrols every phone with the home
+/// screen for sellers.
 pub(crate) fn use_payer_home(phone: &Window<'_>) {
     phone.press("More").unwrap();
     phone.sees("What will this phone mostly do?").unwrap();
@@ -93,8 +94,8 @@ fn wait_until_cached(phone: &Window<'_>) {
     phone.until(|| Ok(phone.run(is_kept)? == true), "a page that is kept").unwrap();
 }
 
-/// Waits until the visible tab has taken over the wallet. The screen cannot show this, because a
-/// suspended tab keeps its old content.
+/// Waits until the visible browser tab has taken control of the wallet from another tab. The screen
+/// cannot show this, because a suspended tab keeps its old content.
 fn wait_for_wallet_handover(tab: &Window<'_>) {
     let answers = "return import('/page/device.js').then(({ ask }) => ask('/v1/phone')).then(() => true, () => false)";
     tab.until(|| Ok(tab.run(answers)? == true), "a tab with the wallet").unwrap();
@@ -227,7 +228,7 @@ fn offline_payment_works_through_blurred_cameras() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn unscanned_payment_triggers_warning_and_refund() {
+fn payment_not_scanned_by_shop_triggers_warning_and_refund() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -295,7 +296,7 @@ fn switching_tabs_keeps_wallet_state() {
     let driver = Driver::start().unwrap().full();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let url = ravi.run("return location.href").unwrap();
-    // The wallet moves to whichever tab is visible.
+    // Only one browser tab runs the wallet at a time: the visible one.
     let [first, second] = ravi.tab().unwrap();
     ravi.go(url.as_str().unwrap()).unwrap();
     ravi.sees("₹1,000 until").unwrap();
@@ -398,7 +399,7 @@ fn replacement_phone_reports_lost_phone() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn stolen_invitation_is_reported_and_thief_cannot_confirm() {
+fn stolen_invitation_is_reported_and_thief_cannot_enrol() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let invited = json!({ "name": "Asha", "limit_minor": 100_000, "fund_minor": 500_000 });
@@ -416,7 +417,8 @@ fn stolen_invitation_is_reported_and_thief_cannot_confirm() {
     asha.sees("Another phone").unwrap();
     save_screenshot(&asha, "second");
 
-    // Staff freeze the phone that joined first, so its confirmation digits are refused.
+    // Staff freeze the thief's phone, which used the invitation first, so the bank refuses its
+    // confirmation code.
     let digits = thief.run("return document.querySelector('.digits').textContent").unwrap();
     let rows: Value = bank.client().get("/v1/invitations").unwrap();
     let row = &rows["invitations"][0];
@@ -493,7 +495,7 @@ fn refund_is_not_counted_as_income() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn typed_amounts_parse_and_insecure_origin_cannot_join() {
+fn typed_amounts_are_parsed_and_insecure_origin_cannot_enrol() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let window = bank.arrive(&driver, "Asha", false).unwrap();
@@ -587,7 +589,7 @@ fn reload_while_paying(stops: usize) {
     asha.run(&format!("sessionStorage.requests = {requests}")).unwrap();
     let mut acknowledged = 0;
     for stop in 0..10 * stops {
-        // A busy machine may not have completed a payment yet, so allow extra rounds until one
+        // A busy machine may not have completed a payment yet, so allow extra reloads until one
         // succeeds.
         if stop >= stops && acknowledged > 0 {
             break;

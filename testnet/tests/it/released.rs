@@ -19,7 +19,7 @@ pub(crate) fn releases(file: &str) -> Vec<PathBuf> {
 
 #[test]
 #[ignore = "quick: needs xz"]
-fn released_data_opens_unchanged_and_accepts_payments() {
+fn data_from_earlier_releases_opens_unchanged_and_accepts_payments() {
     for release in releases("world.tar.xz") {
         world::World::unpack(&release).holds(&[]);
     }

@@ -57,7 +57,7 @@ fn assert_lost_payment_recovers(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -
 }
 
 #[test]
-fn lost_payment_is_recovered_after_rebuild() {
+fn payment_missing_from_backup_is_recovered_after_journal_rebuild() {
     assert_lost_payment_recovers(|world, run| {
         let rebuilt = run("rebuild");
         assert!(
@@ -69,7 +69,7 @@ fn lost_payment_is_recovered_after_rebuild() {
 }
 
 #[test]
-fn lost_payment_is_recovered_after_resume() {
+fn payment_missing_from_backup_is_recovered_after_gateway_resumes() {
     assert_lost_payment_recovers(|world, run| {
         turn_on(world);
         assert!(!run("resume").status.success(), "the mesh knows of newer books");

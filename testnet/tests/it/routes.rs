@@ -13,7 +13,7 @@ Each API describes its parameters and schemas at `/v1/openapi.json`. This page i
 `REGENERATE=1 cargo test --workspace routes::`. It omits `/v1/deeds`, the deprecated alias of `/v1/change-requests`.
 ";
 
-/// Renders one table for each tag.
+/// Renders a program's routes as Markdown, with one table for each OpenAPI tag.
 fn section(title: &str, description: &Value) -> String {
     let mut rows = BTreeMap::<&str, String>::new();
     for (path, operations) in description["paths"].as_object().unwrap() {

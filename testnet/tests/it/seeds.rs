@@ -27,8 +27,8 @@ fn assert_no_violation(seed: u64, parts: Value) {
     assert_eq!(run.violation, None, "seed {seed}");
 }
 
-/// The auditor counted a refund as moving money twice when its payee refused it and it was
-/// returned.
+/// Regression: the auditor counted a refund as moving money twice when its payee refused it and it
+/// was returned.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn refused_refund_is_counted_once() {
@@ -40,10 +40,10 @@ fn refused_refund_is_counted_once() {
     assert_no_violation(154, parts);
 }
 
-/// The audit trace attributed a receipt signed by a cloned phone to the original phone.
+/// Regression: the audit trace attributed a receipt signed by a cloned phone to the original phone.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn clone_receipt_is_not_attributed_to_original() {
+fn receipt_from_cloned_phone_is_not_attributed_to_original() {
     let parts = json!({
         "nodes": 8, "minutes": 19,
         "radio": [28, 20, 0, 60, 27, 3],
@@ -52,7 +52,8 @@ fn clone_receipt_is_not_attributed_to_original() {
     assert_no_violation(159, parts);
 }
 
-/// The audit trace counted a payment that only a wallet retains as part of the replicated core set.
+/// Regression: the audit trace counted a payment that only a wallet's own history retains as one
+/// that all nodes replicate.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn wallet_only_payment_is_not_counted_as_replicated() {
@@ -65,8 +66,8 @@ fn wallet_only_payment_is_not_counted_as_replicated() {
     assert_no_violation(167, parts);
 }
 
-/// The invariant checker treated a log entry that a device had deleted and stored again as a new
-/// entry.
+/// Regression: the invariant checker treated a log entry that a device had deleted and stored again
+/// as a new entry.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn entry_stored_again_is_not_counted_as_new() {
@@ -79,7 +80,8 @@ fn entry_stored_again_is_not_counted_as_new() {
     assert_no_violation(207, parts);
 }
 
-/// The invariant checker expected a payment to settle although both phones that held it were lost.
+/// Regression: the invariant checker expected a payment to settle although both phones that held it
+/// were lost.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn payment_on_lost_phones_need_not_settle() {
@@ -91,8 +93,8 @@ fn payment_on_lost_phones_need_not_settle() {
     assert_no_violation(469, parts);
 }
 
-/// The audit trace omitted payment outcomes that the bank had persisted just before it crashed
-/// without responding.
+/// Regression: the audit trace omitted payment outcomes that the bank had persisted just before it
+/// crashed without responding.
 #[test]
 #[ignore = "long: a large village"]
 fn outcomes_persisted_before_crash_are_audited() {
@@ -108,8 +110,8 @@ fn outcomes_persisted_before_crash_are_audited() {
     assert_no_violation(696, parts);
 }
 
-/// A pending device crash fired when the simulation's final fault-free phase closed the device's
-/// links.
+/// Regression: a scheduled device crash fired when the simulation's final fault-free phase closed
+/// the device's connections.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn no_device_crashes_in_fault_free_phase() {
@@ -124,12 +126,12 @@ fn no_device_crashes_in_fault_free_phase() {
     assert_no_violation(1013, parts);
 }
 
-/// A cloned phone made a payment at a sequence number that the bank had already decided for another
-/// entry. The payee never reached a gateway, and relays did not forward the conflicting entry to
-/// the bank.
+/// Regression: a cloned phone reused the sequence number of a payment that the bank had already
+/// processed. The payee never reached a gateway, and other nodes did not forward the conflicting
+/// entry to the bank.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn conflict_with_decided_entry_produces_proof() {
+fn conflict_with_processed_payment_produces_double_spend_proof() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "banks": 2, "minutes": 45,
         "radio": [44, 18, 50, 59, 58, 3],
@@ -142,11 +144,11 @@ fn conflict_with_decided_entry_produces_proof() {
     assert_no_violation(5050, parts);
 }
 
-/// A bank restored from an old journal paid deferred payments after the claim deadline, with money
-/// that the newer journal had already paid to others.
+/// Regression: a bank restored from an old backup paid a double spender's waiting payees with money
+/// that it had already paid to others before the restore.
 #[test]
 #[ignore = "long: a large village"]
-fn restored_bank_does_not_overpay_deferred_payments() {
+fn restored_bank_does_not_overpay_payees_of_double_spend() {
     let parts = json!({
         "nodes": 17, "minutes": 60, "expiry_minutes": 30, "claim_minutes": 600,
         "radio": [48, 23, 50, 89, 89, 6],
@@ -159,11 +161,11 @@ fn restored_bank_does_not_overpay_deferred_payments() {
     assert_no_violation(60142369, parts);
 }
 
-/// A bank restored from an old journal paid a colluder's deferred payments with money that it had
-/// already paid out.
+/// Regression: a bank restored from an old backup paid a double spender's accomplice with money
+/// that it had already paid out.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn restored_bank_does_not_overpay_colluder() {
+fn restored_bank_does_not_overpay_double_spend_accomplice() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "minutes": 30,
         "radio": [26, 19, 50, 33, 77, 3],
@@ -178,11 +180,11 @@ fn restored_bank_does_not_overpay_colluder() {
     assert_no_violation(70000299, parts);
 }
 
-/// A bank restored from an old journal paid deferred payments with money that it had already paid
-/// out, in a run with refunds and refusals.
+/// Regression: in a run with refunds and refused payments, a bank restored from an old backup paid
+/// a double spender's waiting payees with money that it had already paid out.
 #[test]
 #[ignore = "long: a large village"]
-fn restored_bank_does_not_overpay_refund_launderer() {
+fn restored_bank_does_not_overpay_attacker_abusing_refunds() {
     let parts = json!({
         "nodes": 19, "minutes": 45,
         "radio": [47, 13, 0, 70, 25, 6],
@@ -195,8 +197,9 @@ fn restored_bank_does_not_overpay_refund_launderer() {
     assert_no_violation(70000383, parts);
 }
 
-/// A restored bank paid, after the deadline, a payment that its earlier journal had settled. After
-/// a second restore, the invariant checker reported this as a violation.
+/// Regression: a restored bank paid, after the deadline, a payment that it had already settled
+/// before the restore. After a second restore, the invariant checker wrongly reported this as a
+/// violation.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn resettled_payment_is_not_late_after_second_restore() {
@@ -213,8 +216,8 @@ fn resettled_payment_is_not_late_after_second_restore() {
     assert_no_violation(218890809352180, parts);
 }
 
-/// The invariant checker reported a payment as late when a restored bank settled it again, although
-/// the lost journal had settled it in time.
+/// Regression: the invariant checker reported a payment as late when a restored bank settled it
+/// again, although it had been settled in time before the restore.
 #[test]
 #[ignore = "long: a large village"]
 fn resettled_payment_is_not_late_after_restore() {
@@ -230,11 +233,12 @@ fn resettled_payment_is_not_late_after_restore() {
     assert_no_violation(70000099, parts);
 }
 
-/// A full load at startup compared a double spender's entries that only the wallet retained with
-/// later ones, and derived proofs that the node did not have before.
+/// Regression: when a node reloaded all its records at startup, it compared a double spender's
+/// entries that only its wallet had retained with later ones. It thus derived double-spend proofs
+/// that it did not have before the restart.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn full_load_derives_no_extra_proofs() {
+fn reloading_all_records_creates_no_new_double_spend_proofs() {
     let parts = json!({
         "nodes": 15, "minutes": 90, "expiry_minutes": 45, "claim_minutes": 900, "visits": true,
         "radio": [35, 8, 100, 74, 64, 6],
@@ -249,12 +253,12 @@ fn full_load_derives_no_extra_proofs() {
     assert_no_violation(232_559_034_370_113, parts);
 }
 
-/// The invariant checker expected a double-spend proof from payments that no node relays: those
-/// that payees refused or submitted too late, and those that a bank decided and then lost in a
-/// restore.
+/// Regression: the invariant checker expected a double-spend proof from payments that no node
+/// relays: those that payees refused or submitted too late, and those that a bank processed and
+/// then lost in a restore.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn unrelayed_payments_require_no_proof() {
+fn unrelayed_payments_require_no_double_spend_proof() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45, "visits": true,
         "radio": [25, 17, 100, 43, 80, 3],
@@ -291,8 +295,8 @@ fn unrelayed_payments_require_no_proof() {
     assert_no_violation(881_211, parts);
 }
 
-/// The invariant checker counted grants as spendable although the device's log had moved on to a
-/// later grant, which the restored journal did not contain.
+/// Regression: the invariant checker counted grants as spendable although the device had moved on
+/// to a later grant, which the bank's restored journal did not contain.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn superseded_grant_is_not_counted_as_spendable() {
@@ -309,11 +313,11 @@ fn superseded_grant_is_not_counted_as_spendable() {
     assert_no_violation(568_639_993_772, parts);
 }
 
-/// Two conflicting payments went to a phone that its owner had already lost. Because that phone
-/// accepted them, the owner lost both.
+/// Regression: two conflicting payments went to a phone that its owner had already lost. Because
+/// that phone accepted them, the owner lost both.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn acceptance_by_lost_phone_costs_owner_nothing() {
+fn payments_accepted_by_lost_phone_cost_owner_nothing() {
     let parts = json!({
         "nodes": 18, "gateways": 2, "banks": 2, "minutes": 45, "expiry_minutes": 22,
         "claim_minutes": 450, "visits": true,
@@ -328,8 +332,8 @@ fn acceptance_by_lost_phone_costs_owner_nothing() {
     assert_no_violation(183_773_460_342_885, parts);
 }
 
-/// The auditor missed a lost phone's receipt, which revealed the contents of a payment that only
-/// its payee could decrypt.
+/// Regression: the auditor missed a lost phone's receipt, which revealed the contents of a payment
+/// that only its payee could decrypt.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn auditor_uses_receipt_from_lost_phone() {
@@ -346,11 +350,12 @@ fn auditor_uses_receipt_from_lost_phone() {
     assert_no_violation(180_898_143_775_730, parts);
 }
 
-/// The auditor reported a reserve as released too early. A later grant had already ended the first
-/// one, but a cloned phone's close entry arrived afterwards.
+/// Regression: the auditor reported that the money backing a spending grant was released too early.
+/// A later grant had already ended that grant, but a cloned phone's entry that also ends it arrived
+/// afterwards.
 #[test]
 #[ignore = "long: a simulated morning"]
-fn late_close_does_not_make_release_early() {
+fn ending_grant_twice_is_not_reported_as_early_release() {
     let parts = json!({
         "nodes": 14, "minutes": 60, "visits": true,
         "radio": [38, 10, 50, 20, 85, 4],
@@ -363,8 +368,8 @@ fn late_close_does_not_make_release_early() {
     assert_no_violation(277_926_685_884_907, parts);
 }
 
-/// The invariant checker expected a notification for a phone whose enrolment the restored journal
-/// had lost.
+/// Regression: the invariant checker expected a notification for a phone whose enrolment the bank
+/// had lost in a restore.
 #[test]
 #[ignore = "long: a simulated morning"]
 fn payee_lost_in_restore_needs_no_notification() {

@@ -82,7 +82,8 @@ fn settle_bench_reports_consistent_metrics() {
     };
     let ratio = median(&parts[6..]) * 1_000 / median(&parts[1..5]);
     assert_eq!(thousandths(&report, "growth_ratio"), ratio);
-    // Each payment is one journal event, and bank checkpoints add more.
+    // Each payment is one journal event, and the bank's signed statements of outcomes (checkpoints)
+    // add more.
     assert!(number(&report["growth"], "events") > settled[9]);
     for profile in report["profile"].as_array().unwrap() {
         for stage in ["decode_us", "verify_us", "agree_us", "open_us", "sign_us", "total_us"] {

@@ -12,8 +12,8 @@ use hundi_testnet::sim::{Invariant, run};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Builds a scenario from `parts`. Unless `ways` is given, all phones have the default connectivity
-/// and behaviour.
+/// Builds a simulator scenario from the JSON parameters in `parts`. Unless they include `ways`
+/// (special usage patterns), all phones have the default connectivity and behaviour.
 fn scenario(seed: u64, mut parts: Value) -> Scenario {
     parts.as_object_mut().unwrap().entry("ways").or_insert(json!({}));
     let fixed = Fixed { parts: Some(parts), ..Fixed::default() };
@@ -44,8 +44,8 @@ fn small_random_scenarios_keep_invariants() {
     assert!(adversaries.len() > Adversary::ALL.len() / 2, "{adversaries:?}");
 }
 
-/// Covers phones that are online-only, isolated, switched off or short of storage, and adversaries
-/// that sign entries which move no money.
+/// Covers phones that connect only to gateways or only to trading partners, are switched off or are
+/// short of storage, and adversaries that sign entries which move no money.
 #[test]
 #[ignore = "long: simulated mornings"]
 fn unusual_usage_patterns_keep_invariants() {
@@ -71,7 +71,7 @@ fn unusual_usage_patterns_keep_invariants() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn simulation_covers_multi_part_payments_and_recalls() {
+fn simulation_covers_split_payments_and_returning_offline_funds() {
     let (mut in_parts, mut recalls) = (0, 0);
     for seed in 1..=4 {
         let parts = json!({
@@ -96,7 +96,7 @@ fn same_seed_gives_same_trace() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn enabling_fault_does_not_change_contacts() {
+fn enabling_fault_does_not_change_which_phones_meet() {
     let parts = json!({ "nodes": 8, "minutes": 20, "adversaries": [], "faults": {} });
     let whole = scenario(5, parts);
     let mut other = whole.clone();
@@ -159,7 +159,8 @@ fn restore_from_old_journal_keeps_invariants() {
     assert!(counters.restored > 4 && counters.stopped > 0, "{counters:?}");
 }
 
-/// Restores repeatedly, including from copies of restored, stopped and freshly rebuilt banks.
+/// Restores the bank from backup repeatedly, including from backups of a bank that was itself
+/// restored, stopped or freshly rebuilt.
 #[test]
 #[ignore = "long: simulated mornings"]
 fn repeated_restores_lose_no_cash_deposits() {
@@ -171,8 +172,8 @@ fn repeated_restores_lose_no_cash_deposits() {
     assert!(counters.paid_in > 50 && counters.rebuilt > 8, "{counters:?}");
 }
 
-/// After a restore, the invariant checker still requires the payments that the restore did not
-/// lose.
+/// After the bank is restored from a backup, the invariant checker must still require every payment
+/// that the restore did not lose.
 #[test]
 #[ignore = "long: simulated mornings"]
 fn lost_payment_bug_is_caught_despite_restore() {
@@ -189,7 +190,7 @@ fn lost_payment_bug_is_caught_despite_restore() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn equivocating_bank_stops_without_harming_other_banks() {
+fn bank_signing_conflicting_records_stops_without_harming_others() {
     let parts = json!({
         "nodes": 10, "gateways": 2, "banks": 2, "minutes": 45, "payments_per_hour": 12,
         "adversaries": ["two-faced-bank"], "faults": { "crash": 3 },
@@ -199,7 +200,7 @@ fn equivocating_bank_stops_without_harming_other_banks() {
 
 #[test]
 #[ignore = "long: simulated mornings"]
-fn colluders_cannot_exceed_bank_guarantee() {
+fn colluding_double_spenders_cannot_exceed_bank_compensation_limit() {
     let parts = json!({
         "nodes": 9, "minutes": 45, "adversaries": ["colluder", "refund-launderer"], "faults": {},
     });
@@ -220,7 +221,7 @@ fn catch(bug: Bug) -> Invariant {
         Bug::OverdrawsGuarantee => json!(["certified-flooder", "colluder"]),
         // Use no adversaries, so that a missing payment can only be due to the bug.
         Bug::HidesPayments => json!([]),
-        // These adversaries make their own payments honestly.
+        // These adversaries cheat only as payees or relays, and make their own payments honestly.
         Bug::LosesPaymentsOfCheats => json!(["late-claimer", "withholding-relay"]),
         _ => json!(["certified-flooder", "double-spender"]),
     };
@@ -233,8 +234,9 @@ fn catch(bug: Bug) -> Invariant {
     for seed in 1..=40 {
         let run = run(seed, &scenario(seed, parts.clone()), Some(bug)).unwrap();
         let Some(violation) = run.violation else { continue };
-        // Only the auditor can detect changed outcomes. For other bugs, skip its findings, because
-        // the simulator's own checkers must catch them.
+        // Only the independent auditor can detect a bank that changes a payment's outcome. For
+        // other bugs, skip the auditor's findings, because the simulator's own checkers must catch
+        // them.
         if violation.what.starts_with("auditor: ") == (bug == Bug::ChangesAnswers) {
             return violation.invariant;
         }
@@ -279,7 +281,7 @@ fn documented_scenario_is_valid_and_complete() {
 
 #[test]
 #[ignore = "long: a simulated town"]
-fn scored_limits_cut_losses_but_refuse_more_payments() {
+fn risk_based_limits_cut_losses_but_refuse_more_payments() {
     use hundi_testnet::sim::risk::{Limits, live};
     let card = hundi_risk::card::Card::usual();
     let [high, scored] =

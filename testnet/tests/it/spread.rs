@@ -34,7 +34,7 @@ fn gossip_reaches_every_node_over_static_links() {
 
 #[test]
 #[ignore = "long: simulated days"]
-fn offline_village_pays_within_limits_and_couriers_renew_them() {
+fn offline_village_keeps_paying_while_couriers_renew_limits() {
     let live = |couriers, payments, days| {
         let village = Village { payments, days };
         couriers::run(1, &couriers::Setting { people: 6, couriers, village, days: 5 }).unwrap()
@@ -43,8 +43,8 @@ fn offline_village_pays_within_limits_and_couriers_renew_them() {
     assert!(cut_off.settled_min.len() <= 5 * 10 && cut_off.wanted > 5 * 10, "{cut_off:?}");
     assert!(cut_off.settled_min.iter().all(|minutes| *minutes == u64::MAX));
     assert_eq!(raised.settled_min.len() as u64, raised.wanted);
-    // The five-day run outlasts an offline limit, so couriers must have brought renewals from the
-    // bank.
+    // The five-day run outlasts an offline limit, so the phones that travel to the bank (couriers)
+    // must have brought back renewals.
     assert_eq!(served.settled_min.len() as u64, served.wanted);
     let mut waits = served.settled_min.iter().zip(&served.known_min);
     assert!(waits.all(|(settled, known)| settled < known && *known < 3 * 24 * 60), "{served:?}");
@@ -59,8 +59,8 @@ fn double_spend_losses_stay_within_bounds() {
         let cheated = partitions::run(1, 3, pattern).unwrap();
         assert!(cheated.is_within_bounds(), "{cheated:?}");
         assert_eq!(cheated.accepted, 3 * cheated.limit, "all places accept the whole grant");
-        // The bank's guarantee pays only whole payments, and gives no payee more than half of its
-        // total.
+        // The bank's fund for compensating victims of a double spend pays only whole payments, and
+        // gives no payee more than half of the fund.
         let guaranteed = if pattern == Pattern::Divided { cheated.guarantee } else { 0 };
         assert_eq!(cheated.bank_lost, guaranteed);
         assert_eq!(cheated.payees_lost, cheated.payees_bound() - guaranteed);
@@ -91,7 +91,7 @@ fn village_bench_writes_report_and_plot() {
 
 #[test]
 #[ignore = "long: a bench"]
-fn spread_bench_writes_report_and_plot() {
+fn propagation_bench_writes_report_and_plot() {
     let dir = tempfile::tempdir().unwrap();
     let (plot, page) = (dir.path().join("spread.svg"), dir.path().join("spread.md"));
     let mut command = Command::new(PROGRAM);
@@ -108,7 +108,7 @@ fn spread_bench_writes_report_and_plot() {
 
 #[test]
 #[ignore = "long: simulated groups"]
-fn groups_converge_and_bills_are_paid_once_or_returned() {
+fn shared_bills_converge_and_are_paid_once_or_returned() {
     let outcomes: Vec<_> = (1..=6).map(|seed| groups::run(seed).unwrap()).collect();
     println!("{outcomes:?}");
     assert!(outcomes.iter().any(|it| it.paid > 0 && it.returned > 0 && it.disputed > 0));

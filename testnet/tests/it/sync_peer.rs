@@ -27,7 +27,7 @@ impl Peer {
         Self { child, input, output: BufReader::new(output) }
     }
 
-    /// Starts a peer on the test vectors' network.
+    /// Starts a peer and loads the network definition from the protocol's test vectors.
     fn on_vector_network() -> Self {
         let mut peer = Self::start();
         let network = document("vectors/network.json");
@@ -207,7 +207,7 @@ fn replay(row: &Value, side: &str, mut before: impl FnMut(&mut Peer, usize)) {
 }
 
 #[test]
-fn vector_sessions_replay_byte_for_byte() {
+fn test_vector_sessions_replay_byte_for_byte() {
     let sessions = sessions();
     assert!(sessions.len() >= 14);
     for row in &sessions {
@@ -294,7 +294,7 @@ fn protocol_error_ends_only_current_session() {
 }
 
 #[test]
-fn scoped_peers_store_only_their_range() {
+fn partial_replicas_store_only_their_range_of_authors() {
     let sessions = sessions();
     let row = sessions.iter().find(|row| text(&row["name"]).starts_with("large")).unwrap();
     let open = [opening(row, SIDES[0]), opening(row, SIDES[1])];
@@ -312,7 +312,8 @@ fn scoped_peers_store_only_their_range() {
     let whole = full.items();
     let both: BTreeSet<_> = halves[0].union(&halves[1]).cloned().collect();
     assert_eq!(both, whole);
-    // The two halves share only the bank's certificate, which every scope stores.
+    // The two peers that each store half of the authors share only the bank's certificate, which
+    // every node stores.
     assert_eq!(halves[0].intersection(&halves[1]).count(), 1);
     // The output of `items` can be loaded into another peer.
     let mut copy = Peer::on_vector_network();

@@ -51,7 +51,7 @@ fn duplicate_deposit_slip_needs_confirmation() {
 
 #[test]
 #[ignore = "browser: needs chromium, axe"]
-fn admin_exports_and_imports_clearing_file() {
+fn admin_exports_and_imports_interbank_clearing_file() {
     let (axe, desk, driver) = (AxeChecker::new(), BackOffice::open(), Driver::start().unwrap());
     let (mut asha, _) = desk.enrol_customer("Asha", 11, 3_600);
     let (mut payee, _) = desk.enrol_customer("Binu", 12, 3_600);

@@ -150,8 +150,8 @@ fn double_spend_warns_payee_and_freezes_both_clones() {
         shop.sees("Checked on this device").unwrap();
     }
     bank.reopen().unwrap();
-    // The reserve covers only one payment. That shop is paid, though it may see the double-spend
-    // warning first; the other must wait for the bank's review.
+    // The double spender's reserved funds cover only one payment. One shop is paid, though it may
+    // see the double-spend warning first; the other must wait for the bank's review.
     let (paid, waits) = ("The bank has paid", "promised the same money to somebody else");
     let mut cheated = None;
     let mut look = || {
@@ -249,7 +249,7 @@ fn capture_wall_code(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
 /// printed code again.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn wall_code_retry_pays_once() {
+fn rescanning_printed_qr_code_pays_only_once() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
@@ -315,7 +315,8 @@ fn clock_skew_is_compensated_and_shown() {
     asha.sees("This phone's clock is 20 minutes ahead of your bank's").unwrap();
 }
 
-/// The link to the bank survives the clock jump, so there is no reconnection to correct the clock.
+/// The connection to the bank stays open during the clock jump, so the wallet cannot rely on a
+/// reconnection to correct its clock.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn clock_jump_during_outage_is_corrected() {

@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_and_stale_rows_are_reported() {
+    fn missing_and_stale_dependency_table_rows_are_reported() {
         let allowed = from_document(TABLE).unwrap();
         assert!(!allowed.contains_key("z"), "the table ends with its section");
         let mut existing = metadata("", "");

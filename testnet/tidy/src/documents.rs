@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_and_already_existing_paths_are_reported() {
+    fn missing_paths_and_existing_planned_paths_are_reported() {
         let tree = Tree::of(&[
             (
                 INVARIANTS_PAGE,

@@ -19,12 +19,12 @@ const ORDER: &[&str] = &[
 
 /// Exceptions to the order: a file, and a higher module that it may import.
 const EXCEPTIONS: &[(&str, &str)] = &[
-    // These collect the commands and the in-memory state of all service folders.
+    // These modules collect the commands and the in-memory state of all service folders.
     ("service/admission", "service"),
     ("service/cache", "service"),
     ("service/routes", "service"),
     ("service/state", "service"),
-    // Cancelling a sheet of vouchers first revokes the tokens that it covers.
+    // Cancelling a batch of vouchers first revokes the payment tokens that those vouchers back.
     ("service/vouchers", "service/compat/tokens"),
     // Uses axum's parsers, so that all routes report malformed input alike.
     ("service/input", "axum"),
@@ -44,7 +44,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
             let Some(used) = resolve(module, &used) else { continue };
             let is_excepted =
                 EXCEPTIONS.iter().any(|(file, to)| *file == module && within(&used, to));
-            // An unranked name is a re-export under an old path.
+            // A module that is not in `ORDER` is a re-export under an old path.
             if rank(&used).is_none_or(|rank| rank > own) && !is_excepted {
                 let what =
                     format!("{} may not use {used}: docs/internals/architecture.md", ORDER[own]);

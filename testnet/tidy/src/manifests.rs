@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn fully_inheriting_crate_passes() {
+    fn crate_inheriting_everything_from_workspace_passes() {
         let dependencies = "[dependencies]\nserde.workspace = true\n[dev-dependencies]\n\
                             hundi-a = { workspace = true, features = [\"x\"] }\n";
         assert_eq!(findings(dependencies), "");
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn test_only_feature_is_reported() {
+    fn feature_enabled_only_by_dev_dependency_is_reported() {
         let found = |a: &str, testnet: &str| {
             report(check_one_build(&Tree::of(&[
                 ("Cargo.toml", "[workspace.dependencies]\nb = { features = [\"x\"] }\n"),

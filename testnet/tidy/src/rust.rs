@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn call_bypassing_wrapper_is_reported() {
+    fn restricted_call_outside_its_wrapper_module_is_reported() {
         let call = "//! a\nfn a() { SystemTime::now() }";
         let paths = [
             "settlement-gateway/src/a.rs",

@@ -49,7 +49,8 @@ pub struct ClusterArgs {
     /// Empty directory for data and logs (default: a temporary one, removed on success).
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// Prepared data directory. Set by the drill when it re-executes itself in its namespaces.
+    /// Prepared data directory. Set by the failover drill when it re-executes itself in new Linux
+    /// namespaces.
     #[arg(long, hide = true, requires = "drill")]
     inside: Option<PathBuf>,
 }

@@ -164,7 +164,7 @@ mod tests {
     use hundi_node::pages::Words;
 
     #[test]
-    fn groups_translations_cover_all_wallet_languages() {
+    fn bill_splitting_translations_cover_all_wallet_languages() {
         let languages = GROUPS.languages();
         assert!(languages.iter().map(|it| it.0).eq(WALLET.languages().iter().map(|it| it.0)));
         assert!(languages.iter().all(|(_, words)| words.keys().eq(languages[0].1.keys())));

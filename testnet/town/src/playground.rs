@@ -23,10 +23,10 @@ const PEOPLE: [&str; 3] = ["Ravi's Tea", "Saraswati", "Meena's Fruit"];
 /// Number of devices in the valley village, where the bank is. All later devices, including clones,
 /// are in the hill village.
 const IN_VALLEY: usize = 2;
-/// Index of the phone that acts as the courier to the bank.
+/// Index of the phone that carries the remote village's payments to the bank (the courier).
 const COURIER: usize = 2;
-/// Device index of the hill village's hub (box), which follows the phones. The UI's phone numbering
-/// skips it.
+/// Device index of the hill village's hub (a local relay server), which comes after the phones. The
+/// UI's phone numbering skips it.
 const BOX: usize = PEOPLE.len();
 const FUND_MINOR: u64 = 500_000;
 const LIMIT_MINOR: u64 = 100_000;
@@ -59,7 +59,7 @@ struct PlaygroundState {
     courier: CourierLocation,
 }
 
-/// The courier's location.
+/// Location of the phone that carries payments between the remote village and the bank.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum CourierLocation {
@@ -235,7 +235,8 @@ impl PlaygroundState {
         Ok(state)
     }
 
-    /// Applies the connectivity implied by the bank, road and courier settings.
+    /// Updates which devices can connect to each other, from the bank's on/off switch, the link
+    /// between the villages and the courier's location.
     fn update_connectivity(&mut self) -> Result<()> {
         let place = |device| match self.courier {
             CourierLocation::Road if device == COURIER => Place::Nowhere,

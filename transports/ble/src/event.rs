@@ -20,8 +20,8 @@ pub enum Event {
     /// The adapter is unavailable and all links have ended. The transport retries automatically,
     /// and repeats this event only if the reason changes.
     Off(AdapterError),
-    /// The next `Up` event is for a payment link: to the payee being searched for, or from a payer
-    /// that found the advertised session.
+    /// Announces that the next `Up` event is for a payment link: to the payee being searched for,
+    /// or from a payer that found this device's advertised payment session.
     Session {
         /// The payment link.
         link: LinkId,

@@ -1,6 +1,7 @@
 //! Public API of a running transport: a cloneable handle and an event receiver.
 //!
-//! Messages go directly to their link's send queue. All other calls are commands to the owner task.
+//! Messages go directly to their link's send queue. All other calls are commands to the driver's
+//! event loop.
 
 use std::collections::HashMap;
 use std::sync::{Arc, RwLock};
@@ -14,7 +15,7 @@ use tokio::sync::{Notify, mpsc};
 
 use crate::event::Event;
 
-/// A command from a [`Handle`] to the owner task.
+/// A command from a [`Handle`] to the driver's event loop.
 #[derive(Debug)]
 pub(crate) enum Command {
     Hold([u8; 32]),
@@ -81,7 +82,8 @@ impl Handle {
         self.send_command(Command::Hold(held)).await
     }
 
-    /// Sets the number of this device's newest unanswered payment, or `None` if there is none.
+    /// Sets the number of this device's newest payment that has no receipt yet, or `None` if there
+    /// is none.
     ///
     /// While it is set, the node also connects to peers that are in sync, because they may hold the
     /// receipt. A newer payment makes it contact them again.

@@ -1,11 +1,11 @@
-//! Limits and timeouts common to both drivers, each with its rationale.
+//! Limits and timeouts common to the BlueZ and host-application drivers, each with its rationale.
 
 use std::time::Duration;
 
 use hundi_transports::ble::limits::FRAGMENT_BYTES_MAX;
 use hundi_transports::limits::FRAME_PREFIX_BYTES;
 
-/// Capacity of the owner task's command queue. Callers wait while it is full.
+/// Capacity of the command queue to the driver's event loop. Callers wait while it is full.
 pub(crate) const COMMANDS_WINDOW: usize = 16;
 
 /// Capacity of the event queue to the caller. Links are paused when it overflows.

@@ -1,5 +1,6 @@
-//! The platform-independent half of a driver. It feeds the radio with inputs, commands and queued
-//! messages, delivers its events, and pauses links while the events are not read.
+//! The platform-independent half of a Bluetooth driver. It feeds the radio state machine with
+//! inputs, commands and queued messages, delivers its events, and pauses links while the events are
+//! not read.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -148,8 +149,8 @@ impl Pump {
         let _ = timeout(LINGER, giving).await;
     }
 
-    /// Delivers pending events to the caller and queued messages to the radio, as far as each has
-    /// room.
+    /// Delivers pending events to the caller and queued messages to the radio state machine, as far
+    /// as each has room.
     fn exchange(&mut self, now_ms: u64) {
         while let Some(event) = self.pending.pop_front() {
             if let Err(mpsc::error::TrySendError::Full(event)) = self.events.try_send(event) {
@@ -208,8 +209,8 @@ impl Pump {
         }
     }
 
-    /// Passes a link's queued messages to the radio until the link is full. Returns whether any
-    /// were accepted.
+    /// Passes a link's queued messages to the radio state machine until the link is full. Returns
+    /// whether any were accepted.
     fn drain(&mut self, now_ms: u64, link: LinkId) -> bool {
         let Some(outgoing) = self.links.get_mut(&link) else { return false };
         let mut taken = false;

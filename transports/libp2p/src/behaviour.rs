@@ -82,7 +82,7 @@ impl Behaviour {
 /// Builds the gossipsub behaviour.
 ///
 /// Messages are anonymous, because their authors sign the contents and relays stay private. They
-/// are content-addressed, and forwarded only after the driver validates them. The default mesh
+/// are content-addressed, and forwarded only after the application validates them. The default mesh
 /// degree keeps up to a dozen peers fully connected.
 fn gossip(network_tag: &str) -> Result<Gossip, StartError> {
     let topics = HashSet::from([topic(network_tag).hash()]);
@@ -121,7 +121,8 @@ mod tests {
     #[test]
     fn gossip_announcements_fit_control_message_limit() {
         let config = gossip_config("test").unwrap();
-        // An id with its tag and length, and room for the topic.
+        // Each message id takes 32 bytes plus a protobuf tag and length; 256 more bytes cover the
+        // topic.
         let longest = config.max_control_messages_sent() * (32 + 2) + 256;
         assert!(longest <= 16 * 1024, "{longest} bytes");
     }

@@ -9,9 +9,9 @@ use crate::limits::{Limits, NETWORK_TAG_BYTES_MAX, REACH_MAX};
 
 /// Allowlist of the remote listen addresses that a node may dial and keep links with.
 ///
-/// A node with a reach list dials every address on it, and refuses peers that announce none of
-/// them. It simulates geography in tests on one machine. It is not a security boundary, because
-/// peers announce their own addresses.
+/// A node with such a list dials every address on it, and refuses peers that announce none of them.
+/// It simulates geography in tests on one machine. It is not a security boundary, because peers
+/// announce their own addresses.
 pub type ReachList = BTreeSet<SocketAddr>;
 
 /// Configuration for [`crate::start`].
@@ -32,7 +32,8 @@ pub struct Config {
 }
 
 impl Config {
-    /// Returns a configuration that listens on `listen`, without mDNS or a reach list.
+    /// Returns a configuration that listens on `listen`, without mDNS or an allowlist of peer
+    /// addresses.
     pub fn new(network_tag: impl Into<String>, listen: Vec<SocketAddr>) -> Self {
         Config {
             listen,
@@ -64,7 +65,7 @@ pub enum StartError {
     /// mDNS failed to start, because multicast is unavailable or not permitted.
     #[error("cannot start mDNS: {0}")]
     Mdns(std::io::Error),
-    /// The reach list has too many addresses.
+    /// The allowlist of peer addresses is too long.
     #[error("reach list has {addresses} addresses; at most {REACH_MAX} are allowed")]
     ReachTooLong {
         /// Number of addresses in the list.

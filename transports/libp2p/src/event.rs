@@ -1,4 +1,4 @@
-//! Events that the libp2p transport reports to its driver, and the driver's responses.
+//! Events that the libp2p transport reports to the application, and the application's responses.
 
 use core::fmt;
 use std::net::SocketAddr;
@@ -87,7 +87,7 @@ pub enum Event {
     },
 }
 
-/// Result of the driver's validation of a gossip message.
+/// Result of the application's validation of a gossip message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Acceptance {
     /// The message is new and valid, so forward it.
@@ -101,7 +101,7 @@ pub enum Acceptance {
 /// Reason why a dial was not started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DialError {
-    /// A reach list is set and does not contain the address.
+    /// An allowlist of peer addresses is set and does not contain the address.
     #[error("{address} is not on the reach list")]
     NotReachable {
         /// The rejected address.
@@ -137,7 +137,8 @@ pub enum PublishError {
     Stopped,
 }
 
-/// Reason why a reach list or peer list was rejected. The previous list stays in effect.
+/// Reason why an address allowlist or a list of persistent peers was rejected. The previous list
+/// stays in effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SetReachError {
     /// The list has too many addresses.

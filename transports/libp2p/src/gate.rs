@@ -1,12 +1,12 @@
 //! Admission gate that hides a connection from gossipsub until it is accepted as a link.
 //!
 //! Without the gate, gossip would reach peers that the opening handshake later rejects, such as
-//! those of another village. It would also be lost on duplicate connections: gossipsub shares one
-//! queue among a peer's connections, so messages and subscriptions sent on a discarded one never
-//! arrive.
+//! those not on the address allowlist. It would also be lost on duplicate connections: gossipsub
+//! shares one queue among a peer's connections, so messages and subscriptions sent on a discarded
+//! one never arrive.
 //!
-//! Each connection starts with an empty handler, and gets gossipsub's handler once the owner task
-//! admits it. A stream that the peer opened earlier waits until then.
+//! Each connection starts with an empty handler, and gets gossipsub's handler once the transport's
+//! event loop admits it. A stream that the peer opened earlier waits until then.
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
@@ -188,7 +188,7 @@ impl NetworkBehaviour for Gate {
     }
 }
 
-/// A message from the gate to a connection's handler.
+/// A message from the gossipsub wrapper ([`Gate`]) to a connection's handler.
 pub(crate) enum GateIn {
     /// The connection was admitted as a link, so start this gossipsub handler.
     Open(Box<Inner>),
@@ -205,11 +205,13 @@ impl fmt::Debug for GateIn {
     }
 }
 
-/// Connection handler that is idle until the gate opens, then delegates to gossipsub's handler.
+/// Connection handler that is idle until its connection is admitted as a link, then delegates to
+/// gossipsub's handler.
 pub(crate) struct GateHandler {
     listen: Listen,
     inner: Option<Box<Inner>>,
-    /// The latest stream that the peer opened before the gate opened. Gossipsub uses only one.
+    /// The latest stream that the peer opened before the connection was admitted. Gossipsub uses
+    /// only one.
     held: Option<<InnerInbound as InboundUpgradeSend>::Output>,
 }
 

@@ -1,6 +1,7 @@
 //! Public API of a running transport: a cloneable handle and an event receiver.
 //!
-//! Messages go directly to their link's send queue. All other calls are commands to the owner task.
+//! Messages go directly to their link's send queue. All other calls are commands to the transport's
+//! event loop.
 
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
@@ -20,7 +21,7 @@ use crate::listed::Listed;
 const MDNS_QUERY: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
 const MDNS_GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(224, 0, 0, 251), 5353);
 
-/// A command from a [`Handle`] to the owner task.
+/// A command from a [`Handle`] to the transport's event loop.
 #[derive(Debug)]
 pub(crate) enum Command {
     Dial { address: SocketAddr, reply: oneshot::Sender<Result<(), DialError>> },
@@ -51,7 +52,7 @@ impl SendQueues {
     }
 }
 
-/// State that handles read directly, without a command to the owner task.
+/// State that handles read directly, without a command to the transport's event loop.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shared {
     pub(crate) windows: SendQueues,
@@ -99,30 +100,30 @@ impl Handle {
     ///
     /// That is the case if this node dialled the address, or if the connection comes from its IP
     /// address and the peer announces its port. An announced address alone does not count, nor does
-    /// the reach list.
+    /// the allowlist given to [`Handle::set_reach`].
     ///
     /// The result is available from before [`Event::LinkUp`] until after [`Event::LinkDown`]. It
-    /// can change without an event: when `set_peers` returns, and when a dial to a listed address
-    /// finds a peer that is already linked from another IP address.
+    /// can change without an event: when `set_peers` returns, and when a dial to a configured
+    /// address finds a peer that is already linked from another IP address.
     pub fn is_listed(&self, link: LinkId) -> bool {
         self.shared.listed.is_listed(link)
     }
 
-    /// How often each limit was reached since the start, including zeros. The names are stable; more
-    /// may be added.
+    /// Returns how often each limit was reached since the start, including zeros. The names are
+    /// stable; more may be added.
     ///
     /// | Name | Counts |
     /// | --- | --- |
-    /// | `links` | links that this node refused as full |
+    /// | `links` | links refused because this node was at its link limit |
     /// | `connections` | connections refused: too many pending, open or with one peer |
     /// | `connections_per_address` | connections refused by their IP address's rate limit |
     /// | `rated_addresses` | connections refused because the table of those rate limits was full |
     /// | `inbound_rate` | pauses in reading a link that exceeded its byte or message rate |
     /// | `gossip_rate` | gossip messages ignored by their link's rate limit |
-    /// | `gossip_pending` | gossip messages not forwarded because too many awaited a verdict |
+    /// | `gossip_pending` | gossip messages not forwarded because too many awaited validation |
     /// | `gossip_queue` | seconds, per peer, in which gossip to a slow peer was dropped |
-    /// | `mdns_addresses` | addresses displaced from the full mDNS table |
-    /// | `listen_addresses` | openings that could not state all of this node's addresses |
+    /// | `mdns_addresses` | addresses evicted from the full mDNS table |
+    /// | `listen_addresses` | handshakes that could not list all of this node's addresses |
     pub fn limits_reached(&self) -> Vec<(&'static str, u64)> {
         self.shared.counters.snapshot()
     }
@@ -131,11 +132,11 @@ impl Handle {
     /// [`Event::DialFailed`].
     ///
     /// An address that already has a link gets no second link and no event. The dial ignores the
-    /// wait after an eviction, and the link is never closed to make room for another mDNS
-    /// neighbour.
+    /// backoff that follows a deliberately closed link, and the new link is never closed to make
+    /// room for another peer found by mDNS.
     ///
     /// # Errors
-    /// Returns [`DialError`] if the reach list excludes the address or the transport has stopped.
+    /// Returns [`DialError`] if the allowlist excludes the address or the transport has stopped.
     pub async fn dial(&self, address: SocketAddr) -> Result<(), DialError> {
         let (reply, answer) = oneshot::channel();
         let command = Command::Dial { address, reply };
@@ -211,8 +212,9 @@ impl Handle {
         let _ = self.commands.send(Command::Validate { message, verdict }).await;
     }
 
-    /// Replaces the reach list, or removes it with `None`. On return, excluded links are being
-    /// closed (their [`Event::LinkDown`] follows immediately) and new addresses are being dialled.
+    /// Replaces the allowlist of peer addresses, or removes it with `None`. On return, excluded
+    /// links are being closed (their [`Event::LinkDown`] follows immediately) and new addresses are
+    /// being dialled.
     ///
     /// # Errors
     /// Returns [`SetReachError`] if the list is too long or the transport has stopped.
@@ -228,7 +230,7 @@ impl Handle {
     }
 
     /// Sets the persistent peers, which are redialled whenever they have no link and are exempt
-    /// from the reach list. Other peers may still connect.
+    /// from the address allowlist. Other peers may still connect.
     ///
     /// # Errors
     /// Returns [`SetReachError`] if the list is too long or the transport has stopped.

@@ -1,7 +1,7 @@
 //! Resource limits on the memory and work that a network peer can demand.
 //!
-//! A driver can configure [`Limits`]; the constants are fixed. Limits shared by all transports are
-//! in [`hundi_transports::limits`].
+//! An application can configure [`Limits`]; the constants are fixed. Limits shared by all
+//! transports are in [`hundi_transports::limits`].
 
 use core::time::Duration;
 
@@ -55,8 +55,8 @@ pub const OPENING_CONNECTIONS: u32 = 32;
 /// bucket has refilled are evicted; if there are none, new addresses are refused.
 pub const RATED_ADDRESSES_MAX: usize = 1_024;
 
-/// Timeout of the opening handshake, from connecting to both admission decisions. Allows a few
-/// round trips on the slowest usable TCP network.
+/// Timeout of a link's opening handshake, from connecting until both peers have accepted or refused
+/// the link. Allows a few round trips on the slowest usable TCP network.
 pub const OPENING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Idle time after which a link sends a keep-alive.
@@ -65,18 +65,19 @@ pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// Receive timeout of a link, equal to three missed keep-alives.
 pub const SILENCE_MAX: Duration = Duration::from_secs(15);
 
-/// Time that a closing link allows for the peer to receive the queued messages and the goodbye.
+/// Time that a closing link allows for the peer to receive the queued messages and the final
+/// goodbye message.
 pub const GOODBYE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Capacity of each link's send queue, in messages: enough to keep a fast link busy between task
 /// wake-ups, and at most half a megabyte.
 pub const SEND_WINDOW_MESSAGES: usize = 8;
 
-/// Capacity of the event queue to the driver. When it is full, links stop reading and the swarm is
-/// not polled.
+/// Capacity of the event queue to the application. When it is full, links stop reading and the
+/// swarm is not polled.
 pub const EVENTS_WINDOW: usize = 64;
 
-/// Capacity of the owner task's command queue. Callers wait while it is full.
+/// Capacity of the command queue to the transport's event loop. Callers wait while it is full.
 pub const COMMANDS_WINDOW: usize = 64;
 
 /// Maximum number of listen addresses in an opening message. A node has one per interface and
@@ -101,8 +102,8 @@ pub const GOSSIP_HISTORY: usize = 20;
 /// control data, and each id takes 34 bytes.
 pub const GOSSIP_IDS_MAX: usize = 450;
 
-/// Lifetime of gossipsub's duplicate cache. A later copy is delivered again, and the driver must
-/// recognise it.
+/// Lifetime of gossipsub's duplicate cache. A later copy is delivered again, and the application
+/// must recognise it.
 pub const GOSSIP_SEEN: Duration = Duration::from_secs(120);
 
 /// Rate of rejected gossip messages above which a link is closed. Honest peers send none, so this
@@ -120,11 +121,11 @@ pub const LINK_LASTS: Duration = Duration::from_secs(5);
 /// reconnect.
 pub const REDIAL_MAX: Duration = Duration::from_secs(5);
 
-/// Maximum number of addresses in a reach list or peer list.
+/// Maximum number of addresses in the peer allowlist, or in the list of persistent peers.
 pub const REACH_MAX: usize = 256;
 
 /// Maximum number of mDNS addresses that are kept and dialled. Anyone on the LAN can announce any
-/// number, so further addresses displace existing ones.
+/// number, so further addresses evict existing ones.
 pub const DISCOVERED_MAX: usize = 256;
 
 /// Maximum number of mDNS neighbours that this node dials at once. With as many inbound links on
@@ -132,20 +133,21 @@ pub const DISCOVERED_MAX: usize = 256;
 /// connected.
 pub(crate) const NEIGHBOURS_DIALLED_MAX: usize = 12;
 
-/// Minimum interval between replacing one neighbour link with another (a rotation), and the minimum
-/// age of the replaced link. Each rotation costs a handshake and an initial synchronisation.
+/// Minimum interval between replacing one link to an mDNS-discovered peer with another (a
+/// rotation), and the minimum age of the replaced link. Each rotation costs a handshake and an
+/// initial synchronisation.
 pub(crate) const ROTATION_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Mean wait before relinking with a peer that evicted this node or was full. Relinking sooner
-/// would only evict another node.
+/// Mean wait before reconnecting to a peer that deliberately closed its link with this node, or was
+/// at its link limit. Reconnecting sooner would only make it drop another node.
 pub(crate) const EVICTION_WAIT: Duration = Duration::from_secs(60);
 
-/// Time allowed for a peer to shut down. One that still responds this long after its goodbye closed
-/// the link deliberately.
+/// Time allowed for a peer to shut down. One that still responds this long after its goodbye
+/// message closed the link deliberately.
 pub(crate) const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
 
-/// Interval at which a listed address is checked for a restart during [`EVICTION_WAIT`]. A probe
-/// costs one Noise handshake and evicts nobody.
+/// Interval at which a configured address is checked for a restart during [`EVICTION_WAIT`]. A
+/// probe costs one Noise handshake and does not make the peer drop another link.
 pub(crate) const RESTART_PROBE_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Interval between mDNS queries, which bounds the discovery time after a network outage. Any
@@ -153,7 +155,7 @@ pub(crate) const RESTART_PROBE_INTERVAL: Duration = Duration::from_secs(20);
 pub(crate) const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Number of closed links that [`crate::Handle::is_listed`] remembers: far more than fit in
-/// [`EVENTS_WINDOW`] and a driver's batch of events.
+/// [`EVENTS_WINDOW`] and an application's batch of events.
 pub(crate) const CLOSED_LINKS_REMEMBERED: usize = 1_024;
 
 const _: () = assert!(GOSSIP_BYTES_MAX <= MESSAGE_BYTES_MAX);

@@ -1,7 +1,7 @@
 //! Link stream protocol and per-address connection limiting.
 //!
-//! The dialler opens one stream per connection, which is passed to the owner task. A separate task
-//! per link handles the stream's contents.
+//! The dialler opens one stream per connection, which is passed to the transport's event loop. A
+//! separate task per link handles the stream's contents.
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
@@ -26,7 +26,7 @@ use crate::address::from_multiaddr;
 use crate::counters::{Counters, Limit};
 use crate::limits::RATED_ADDRESSES_MAX;
 
-/// An event from the link stream protocol to the owner task.
+/// An event from the link stream protocol to the transport's event loop.
 pub(crate) enum LinksEvent {
     /// The connection's link stream was negotiated.
     Stream { connection: ConnectionId, stream: Stream },
@@ -158,7 +158,7 @@ impl fmt::Debug for HandlerOut {
 }
 
 /// Connection handler that opens the link stream if this node dialled, and otherwise accepts it.
-/// Always keeps the connection alive, because the owner task closes connections.
+/// Always keeps the connection alive, because the transport's event loop closes connections.
 pub(crate) struct LinksHandler {
     protocol: StreamProtocol,
     dialled: bool,

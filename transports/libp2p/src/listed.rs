@@ -1,5 +1,5 @@
-//! Tracks which links are with configured (*listed*) peers. The owner task writes, and handles read
-//! synchronously.
+//! Tracks which links are with configured (*listed*) peers. The transport's event loop writes, and
+//! handles read synchronously.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -17,8 +17,8 @@ pub(crate) struct Listed(Arc<Mutex<Table>>);
 struct Table {
     peers: BTreeSet<SocketAddr>,
     verified: HashMap<LinkId, BTreeSet<SocketAddr>>,
-    /// Recently closed links, oldest first. Kept because a link can close before the driver has
-    /// handled its `LinkUp`.
+    /// Recently closed links, oldest first. Kept because a link can close before the application
+    /// has handled its `LinkUp`.
     closed: VecDeque<LinkId>,
 }
 

@@ -37,13 +37,13 @@ pub enum Admission {
     Accept,
     /// The two peers already have a link.
     Duplicate,
-    /// The receiver is not on the sender's reach list.
+    /// The receiver's address is not on the sender's allowlist.
     NotReachable,
     /// The sender has reached its link limit.
     Full,
 }
 
-/// Reason why an opening message or admission is invalid. The caller should close the connection.
+/// Reason why a link handshake message is invalid. The caller should close the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
     /// The handshake version is unsupported.
@@ -110,7 +110,7 @@ pub fn decode(bytes: &[u8]) -> Result<OpeningMessage, DecodeError> {
     Ok(OpeningMessage { nonce, listening })
 }
 
-/// Encodes an admission as one byte.
+/// Encodes the decision to accept or refuse a link as one byte.
 pub fn encode_admission(admission: Admission) -> [u8; 1] {
     match admission {
         Admission::Accept => [0],
@@ -120,7 +120,7 @@ pub fn encode_admission(admission: Admission) -> [u8; 1] {
     }
 }
 
-/// Decodes an admission.
+/// Decodes a peer's decision to accept or refuse a link.
 ///
 /// # Errors
 /// Returns [`DecodeError::Malformed`] unless `bytes` is a single known code.
@@ -155,7 +155,7 @@ impl Binding<'_> {
     pub fn handshake_hash(&self) -> HandshakeHash {
         let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 libp2p link binding v1");
         for field in [self.network_tag.as_bytes(), self.initiator, self.responder] {
-            // Tags and peer ids are below 100 bytes.
+            // Network tags and peer ids are below 100 bytes, so their lengths fit in a `u16`.
             hasher.update(&u16::try_from(field.len()).unwrap_or(u16::MAX).to_le_bytes());
             hasher.update(field);
         }

@@ -1,9 +1,9 @@
 //! Event loop (owner task) of the libp2p transport. It runs the swarm, tracks connections and
 //! admits them as links.
 //!
-//! It never blocks on the driver: undelivered events queue up to a limit, after which the swarm is
-//! not polled. Stream tasks do the link IO, [`Targets`] schedules dialling, and the driver
-//! validates gossip.
+//! It never blocks on the application: undelivered events queue up to a limit, after which the
+//! swarm is not polled. Stream tasks do the link IO, [`Targets`] schedules dialling, and the
+//! application validates gossip.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -37,11 +37,11 @@ mod neighbours;
 
 use gossip::PendingGossip;
 
-/// Capacity of the queue of stream task reports. Can be small, because the owner task drains it
-/// promptly.
+/// Capacity of the queue from the per-stream tasks to the event loop. Can be small, because the
+/// event loop drains it promptly.
 const REPORTS_WINDOW: usize = 64;
 
-/// State of the owner task.
+/// State of the libp2p transport's event loop (owner task).
 pub(crate) struct Owner {
     swarm: Swarm<Behaviour>,
     me: PeerId,
@@ -56,9 +56,9 @@ pub(crate) struct Owner {
     shared: Shared,
     listening: BTreeSet<SocketAddr>,
     targets: Targets,
-    /// Time at which to re-add neighbours that were displaced from the full mDNS table.
+    /// Time at which to re-add the peers that were evicted from the full mDNS address table.
     readmit_at: Option<Instant>,
-    /// Dials in progress, with their address and whether the driver requested them.
+    /// Dials in progress, with their address and whether the application requested them.
     dialling: HashMap<ConnectionId, Dial>,
     connections: HashMap<ConnectionId, Connection>,
     links: HashMap<PeerId, Link>,
@@ -279,8 +279,8 @@ impl Owner {
         }
     }
 
-    /// Handles an explicit dial. If the address already has a link, exempts that link from rotation
-    /// instead.
+    /// Handles an explicit dial. If the address already has a link, instead protects that link from
+    /// being closed to make room for another mDNS peer.
     fn dial_explicit(&mut self, address: SocketAddr) {
         match self.links.values().find(|link| link.addresses.contains(&address)) {
             Some(link) => link.addresses.iter().for_each(|address| self.targets.pin(*address)),
@@ -293,7 +293,7 @@ impl Owner {
         self.mark_linked();
         for link in self.links.values() {
             if !self.targets.is_reachable(link.addresses.iter()) {
-                // Simulate moving out of range: close immediately, without a goodbye.
+                // Simulate moving out of range: close immediately, without a goodbye message.
                 request_close(link, CloseReason::NotReachable);
                 self.swarm.close_connection(link.connection);
             }
@@ -382,8 +382,8 @@ impl Owner {
                 if let Some(Dial { address, is_explicit: false }) = dial
                     && self.targets.defer(self.now(), address, peer_id)
                 {
-                    // The peer that evicted this node has not restarted. Closing before the opening
-                    // message avoids evicting another node.
+                    // This peer recently dropped our link and has not restarted since. Close before
+                    // the link handshake, so that it does not drop another node to make room.
                     self.swarm.close_connection(connection_id);
                     return;
                 }

@@ -1,5 +1,5 @@
 //! Transport start-up: generates an identity, builds the swarm, binds the listeners and spawns the
-//! owner task.
+//! event loop.
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
@@ -15,8 +15,8 @@ use crate::handle::{Events, Handle, Shared};
 use crate::limits::{COMMANDS_WINDOW, EVENTS_WINDOW, REACH_MAX};
 use crate::owner::Owner;
 
-/// Starts the libp2p transport: generates an identity, binds the listeners and spawns the owner
-/// task. Must be called within a tokio runtime.
+/// Starts the libp2p transport: generates an identity, binds the listeners and spawns the event
+/// loop. Must be called within a tokio runtime.
 ///
 /// The transport runs until [`Handle::stop`] is called, or all handles or the event receiver are
 /// dropped.

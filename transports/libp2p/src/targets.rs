@@ -1,10 +1,11 @@
 //! Dial scheduling. The caller supplies time and jitter, so this module does no IO.
 //!
-//! *Listed* addresses (peers and the reach list) are always dialled. *Neighbours*, found by mDNS,
-//! take turns in a few slots. Both are retried with jittered backoff.
+//! *Listed* addresses (persistent peers and the allowlist) are always dialled. *Neighbours*, found
+//! by mDNS, take turns in a few connection slots. Both are retried with jittered backoff.
 //!
-//! An eviction and a shutdown send the same goodbye, so the wait after an eviction applies to the
-//! peer id, which a restart changes. A neighbour announces its new id; a listed address is probed.
+//! A peer that drops a link to make room (an *eviction*) is not redialled for a while. An eviction
+//! and a shutdown send the same goodbye message, so that wait applies to the peer id, which a
+//! restart changes. A neighbour announces its new id; a listed address is probed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -27,7 +28,7 @@ pub(crate) struct Targets {
     /// The peer ids that announced each address, oldest first.
     discovered: BTreeMap<SocketAddr, VecDeque<PeerId>>,
     reach: Option<BTreeSet<SocketAddr>>,
-    /// Addresses that are dialled with or without a reach list.
+    /// Addresses of the persistent peers, which are dialled whether or not an allowlist is set.
     peers: BTreeSet<SocketAddr>,
     rotated_at: Duration,
 }
@@ -38,9 +39,10 @@ struct Target {
     /// Backoff to apply after the next failure.
     wait: Duration,
     is_listed: bool,
-    /// Time of the last dial or link. The neighbour that has waited longest is dialled first.
+    /// Time of the last dial or link. The mDNS-discovered peer that has waited longest is dialled
+    /// first.
     last_turn: Option<Duration>,
-    /// Random tie-break, so that nodes do not all pick the same neighbours.
+    /// Random tie-break, so that nodes do not all dial the same mDNS-discovered peers.
     rank: u16,
     eviction: Option<Eviction>,
 }
@@ -55,7 +57,8 @@ enum State {
     Linked { since: Duration, is_scheduled: bool },
 }
 
-/// A period after an eviction, during which no new link is dialled to that peer id.
+/// A period after a link was deliberately closed or refused, during which that peer id is not
+/// redialled.
 #[derive(Clone, Copy, Debug)]
 struct Eviction {
     peer: PeerId,
@@ -64,8 +67,8 @@ struct Eviction {
 }
 
 impl Targets {
-    /// Returns whether a link is allowed: there is no reach list, or one of the addresses is on it
-    /// or is a configured peer.
+    /// Returns whether a link is allowed: no allowlist is set, or one of the addresses is on it or
+    /// is a configured peer.
     pub(crate) fn is_reachable<'a>(&self, mut any: impl Iterator<Item = &'a SocketAddr>) -> bool {
         let Some(reach) = &self.reach else { return true };
         any.any(|address| reach.contains(address) || self.peers.contains(address))
@@ -76,7 +79,7 @@ impl Targets {
         self.peers.contains(&address)
     }
 
-    /// Replaces the reach list. New addresses are due immediately.
+    /// Replaces the allowlist of peer addresses. New addresses are due for dialling immediately.
     pub(crate) fn set_list(&mut self, now: Duration, reach: Option<BTreeSet<SocketAddr>>) {
         if self.reach.is_none() && reach.is_some() {
             self.targets.retain(|_, target| target.is_listed);
@@ -94,7 +97,7 @@ impl Targets {
         self.rebuild_targets(now);
     }
 
-    /// Records an mDNS announcement. Returns whether it displaced another address from the full
+    /// Records an mDNS announcement. Returns whether it evicted another address from the full
     /// table.
     pub(crate) fn discovered(
         &mut self,
@@ -120,8 +123,8 @@ impl Targets {
             target.rank = jitter;
             target.eviction.take_if(|eviction| eviction.peer != by);
             if matches!(target.state, State::Due(_)) && target.eviction.is_none() {
-                // Responses to one query arrive together. Add jitter so that the fastest responders
-                // do not take every slot.
+                // Responses to one mDNS query arrive together. Add jitter so that the fastest
+                // responders do not take every connection slot.
                 target.state = State::Due(now + fraction(REDIAL_FIRST, jitter));
                 target.wait = REDIAL_FIRST;
             }
@@ -210,7 +213,8 @@ impl Targets {
         due
     }
 
-    /// Returns the neighbour whose link should close now, to free its slot for a waiting one.
+    /// Returns the mDNS-discovered peer whose link should close now, to free its connection slot
+    /// for a waiting one.
     #[must_use]
     pub(crate) fn take_rotation(&mut self, now: Duration) -> Option<SocketAddr> {
         let (_, address) = self.next_rotation().filter(|(at, _)| *at <= now)?;
@@ -218,8 +222,8 @@ impl Targets {
         Some(address)
     }
 
-    /// Returns the time of the next rotation and the oldest link's address, if links fill every
-    /// slot and a neighbour is waiting.
+    /// Returns when the oldest link to an mDNS-discovered peer should be replaced, and its address.
+    /// Returns `None` unless every connection slot is in use and another peer is waiting.
     fn next_rotation(&self) -> Option<(Duration, SocketAddr)> {
         let links = || {
             self.neighbours().filter_map(|(address, target)| match target.state {
@@ -235,7 +239,7 @@ impl Targets {
         Some((waiting.max(since.max(self.rotated_at) + ROTATION_INTERVAL), oldest))
     }
 
-    /// Returns the time of the next dial or rotation.
+    /// Returns the time at which the next dial or link replacement is due.
     pub(crate) fn next_due(&self) -> Option<Duration> {
         let has_slot = self.free_slots() > 0;
         let dialable = self.targets.values().filter(|target| target.is_listed || has_slot);
@@ -252,7 +256,8 @@ impl Targets {
         }
     }
 
-    /// Records that a dial from [`Targets::take_due`] became a link, which keeps its slot.
+    /// Records that a dial from [`Targets::take_due`] became a link, which keeps its connection
+    /// slot.
     pub(crate) fn dial_succeeded(&mut self, now: Duration, address: SocketAddr) {
         let target = self.targets.get_mut(&address);
         if let Some(target) = target.filter(|target| target.state == State::Dialling) {
@@ -268,7 +273,8 @@ impl Targets {
         }
     }
 
-    /// Marks a link as explicitly requested, which frees its slot and exempts it from rotation.
+    /// Marks a link as explicitly requested, so that it uses no connection slot and is never closed
+    /// to make room for another peer.
     pub(crate) fn pin(&mut self, address: SocketAddr) {
         let state = self.targets.get_mut(&address).map(|target| &mut target.state);
         if let Some(State::Linked { is_scheduled, .. }) = state {
@@ -307,13 +313,13 @@ impl Targets {
         target.eviction = Some(Eviction { peer, since: now, until });
         let announcer = self.discovered.get(&address).and_then(VecDeque::back);
         if !target.is_listed && announcer == Some(&peer) {
-            // No probes are needed: mDNS reports a restart.
+            // The address needs no probing: mDNS reports when its node restarts.
             target.state = State::Due(until);
         }
     }
 
-    /// Returns whether a scheduled dial reached a `peer` to which the wait after an eviction still
-    /// applies. If so, schedules the next dial, and the caller must disconnect.
+    /// Returns whether a scheduled dial reached a `peer` with which new links are still suspended
+    /// (see [`Targets::evicted`]). If so, schedules the next dial, and the caller must disconnect.
     #[must_use]
     pub(crate) fn defer(&mut self, now: Duration, address: SocketAddr, peer: PeerId) -> bool {
         let Some(target) = self.targets.get_mut(&address) else {

@@ -1,8 +1,8 @@
 //! Per-stream task, which performs the opening handshake and then runs the link until it closes.
 //!
 //! The peer with the lower id accepts the first stream and rejects the rest as duplicates, so both
-//! keep the same stream even if they dial simultaneously. This task does the IO and asks the owner
-//! task for admission decisions.
+//! keep the same stream even if they dial simultaneously. This task does the IO and asks the
+//! transport's event loop whether to accept the link.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -26,7 +26,7 @@ use crate::opening::{self, Admission, Binding, OPENING_BYTES_MAX, OpeningMessage
 /// Read buffer size, in bytes: below the Yamux window, but enough for several small frames.
 const READ_BYTES: usize = 16 * 1024;
 
-/// A message from a stream task to the owner task.
+/// A message from a stream task to the transport's event loop.
 #[derive(Debug)]
 pub(crate) enum Report {
     /// Asks whether the stream may become a link.
@@ -35,13 +35,13 @@ pub(crate) enum Report {
         listening: Vec<SocketAddr>,
         reply: oneshot::Sender<AdmissionDecision>,
     },
-    /// The `LinkUp` event has been sent to the driver.
+    /// The `LinkUp` event has been sent to the application.
     Up { connection: ConnectionId },
     /// The stream has ended. This is its last report.
     Ended { connection: ConnectionId, outcome: Outcome },
 }
 
-/// The owner task's reply to [`Report::RequestAdmission`].
+/// The event loop's reply to [`Report::RequestAdmission`].
 #[derive(Debug)]
 pub(crate) enum AdmissionDecision {
     Admit(AdmittedLink),
@@ -53,7 +53,7 @@ pub(crate) enum AdmissionDecision {
 pub(crate) struct AdmittedLink {
     pub(crate) link: LinkId,
     pub(crate) window: mpsc::Receiver<Vec<u8>>,
-    /// Set once, when the owner task wants the link closed.
+    /// The close reason, set once when the transport's event loop wants the link closed.
     pub(crate) close_request: watch::Receiver<Option<CloseReason>>,
 }
 
@@ -91,7 +91,8 @@ struct EstablishedStream {
     listening: Vec<SocketAddr>,
 }
 
-/// Runs the opening handshake and then the link, and reports the outcome to the owner task.
+/// Runs the opening handshake and then the link, and reports the outcome to the transport's event
+/// loop.
 pub(crate) async fn run<S>(stream: S, context: Context)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
@@ -147,7 +148,7 @@ where
     Ok(EstablishedStream { admitted, handshake_hash, listening: theirs.listening })
 }
 
-/// Asks the owner task for an admission decision and sends it to the peer.
+/// Asks the transport's event loop whether to accept the link, and sends the decision to the peer.
 async fn admit<S: AsyncWrite>(
     write: &mut WriteHalf<S>,
     context: &Context,
@@ -169,7 +170,7 @@ async fn admit<S: AsyncWrite>(
     }
 }
 
-/// Waits for the peer's admission decision.
+/// Waits for the peer's decision to accept or refuse the link.
 async fn read_admission<S: AsyncRead + AsyncWrite + Unpin>(
     reader: &mut Reader<S>,
     write: &mut WriteHalf<S>,
@@ -222,7 +223,7 @@ where
             () = &mut too_late => CloseReason::ClosedHere,
             reason = &mut reading => reason,
             reason = &mut writing => match reason {
-                // The goodbye has been sent. Wait for the peer to close the stream.
+                // The goodbye message has been sent. Wait for the peer to close the stream.
                 Some(reason) => tokio::select! {
                     _ = &mut reading => reason,
                     () = &mut too_late => reason,
@@ -232,7 +233,7 @@ where
             },
         }
     };
-    // A close reason from the owner task overrides the observed one.
+    // A close reason from the transport's event loop overrides the observed one.
     let reason = (*admitted.close_request.borrow()).unwrap_or(reason);
     if reason == CloseReason::Misbehaved {
         let goodbye = Signal::Goodbye(Farewell::Misbehaved).encode();
@@ -246,7 +247,8 @@ where
     reason
 }
 
-/// Reads messages until the link ends, subject to the rate limits and the driver's back-pressure.
+/// Reads messages until the link ends, subject to the rate limits and the application's
+/// back-pressure.
 async fn read_link<S: AsyncRead + AsyncWrite>(
     reader: &mut Reader<S>,
     link: LinkId,
@@ -301,7 +303,7 @@ async fn write_link<S: AsyncWrite>(
                 return Some(reason);
             }
             message = admitted.window.recv() => {
-                // The owner task keeps a sender for as long as the link is usable.
+                // The transport's event loop keeps a sender for as long as the link is usable.
                 let message = message?;
                 write_frame(write, &signal::encode_message(&message)).await.ok()?;
             }
@@ -312,11 +314,11 @@ async fn write_link<S: AsyncWrite>(
     }
 }
 
-/// Waits until the owner task asks to close the link, and returns the reason.
+/// Waits until the transport's event loop asks to close the link, and returns the reason.
 async fn close_requested(orders: &mut watch::Receiver<Option<CloseReason>>) -> CloseReason {
     match orders.wait_for(Option::is_some).await {
         Ok(reason) => reason.unwrap_or(CloseReason::Stopped),
-        // The owner task has exited.
+        // The transport's event loop has exited.
         Err(_) => CloseReason::Stopped,
     }
 }

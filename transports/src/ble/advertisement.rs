@@ -88,7 +88,8 @@ pub enum Advertisement {
     /// Only the service UUID, for a mesh node that cannot advertise service data (iOS). Peers read
     /// its beacon from INFO.
     Bare,
-    /// The session UUID of a payee that is waiting for its payer to connect.
+    /// The one-time UUID, also shown in its QR code, of a payee that is waiting for its payer to
+    /// connect.
     Payee([u8; 16]),
 }
 

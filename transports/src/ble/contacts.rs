@@ -27,11 +27,11 @@ pub struct ContactTimings {
     /// Delay before reconnecting after a successful link, even if the peer's fingerprint still
     /// differs.
     pub again_ms: u64,
-    /// Delay before reconnecting after a successful link to a peer without a beacon, whose sync
-    /// state is only known by connecting.
+    /// Delay before reconnecting after a successful link to a peer that advertises no data
+    /// fingerprint, whose sync state is only known by connecting.
     pub bare_again_ms: u64,
-    /// Delay before asking an in-sync peer again for the receipt of an unanswered payment. The
-    /// default is about the lifetime of the id that identifies the peer.
+    /// Delay before asking an in-sync peer again for a payment's missing receipt. The default is
+    /// about the lifetime of the id that identifies the peer.
     pub answer_again_ms: u64,
     /// Time after its last sighting for which a device is assumed to be in range.
     pub there_ms: u64,
@@ -78,12 +78,12 @@ pub enum Choice {
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub struct LocalNodeState {
-    /// The id in this node's beacon.
+    /// The short-lived id that this node advertises.
     pub id: [u8; 4],
     /// Digest of this node's replicated records.
     pub held: [u8; 32],
-    /// Number of this node's newest unanswered payment, if any. The digest does not cover receipts,
-    /// so while this is set the node also contacts peers that are in sync.
+    /// Number of this node's newest payment that has no receipt yet, if any. The digest does not
+    /// cover receipts, so while this is set the node also contacts peers that are in sync.
     pub awaits: Option<u32>,
     /// Whether this node is advertising its beacon. If not, it never waits for a peer to initiate.
     pub seen: bool,
@@ -100,15 +100,15 @@ pub struct Contacts {
 
 #[derive(Debug)]
 struct Contact {
-    /// Time of the first sighting under the device's current beacon id.
+    /// Time at which the device was first seen with its current advertised id.
     since_ms: u64,
     seen_ms: u64,
     beacon: Option<Beacon>,
     mesh: bool,
     failures: u32,
     not_before_ms: u64,
-    /// Number of the newest unanswered payment when the last link came up. The peer was asked for
-    /// its receipt and all earlier ones.
+    /// Number of this node's newest payment without a receipt when the last link came up. The peer
+    /// was asked for that receipt and all earlier ones.
     asked: Option<u32>,
     /// Time from which the peer may be asked for the same receipts again, even if it is in sync.
     ask_at_ms: u64,
@@ -121,7 +121,7 @@ impl Contacts {
         Contacts { timings: patience, known: BTreeMap::new() }
     }
 
-    /// Records a sighting. Unknown devices that are not mesh nodes are ignored.
+    /// Records a received advertisement. Unknown devices that are not mesh nodes are ignored.
     pub fn see(&mut self, now_ms: u64, address: Address, sighting: &Sighting) {
         let mesh = sighting.is_mesh();
         if !mesh && !self.known.contains_key(&address) {
@@ -164,7 +164,7 @@ impl Contacts {
         self.contact(now_ms, address).connected = true;
     }
 
-    /// Records that a link came up, on which the device is asked for the receipts of unanswered
+    /// Records that a link came up, on which the device is asked for the missing receipts of
     /// payments up to number `awaits`.
     pub fn asked(&mut self, now_ms: u64, address: Address, awaits: Option<u32>) {
         self.contact(now_ms, address).asked = awaits;
@@ -256,7 +256,7 @@ impl Contacts {
         for (address, contact) in &self.known {
             match self.judge(now_ms, own, *address) {
                 Choice::Connect => chosen = chosen.max(Some((contact.seen_ms, *address))),
-                // Ignore waits that end after the sighting has expired.
+                // Ignore waits that end after the device would count as out of range.
                 Choice::Wait { until_ms } | Choice::TheirTurn { until_ms }
                     if until_ms < contact.seen_ms + self.timings.there_ms =>
                 {
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn unanswered_payment_queries_in_sync_peer_periodically() {
+    fn missing_receipt_triggers_periodic_contact_with_synced_peer() {
         let mut contacts = Contacts::new(ContactTimings::default());
         let awaits = LocalNodeState { awaits: Some(1), ..own(1) };
         contacts.see(0, at(1), &node(9, HELD));
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_payment_queries_in_sync_peer_again() {
+    fn newer_payment_triggers_another_contact_with_synced_peer() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(9, HELD));
         contacts.connected(0, at(1));
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn lower_id_connects_first() {
+    fn node_with_lower_id_connects_first() {
         let mut contacts = Contacts::new(ContactTimings::default());
         contacts.see(0, at(1), &node(5, [8; 32]));
         assert_eq!(contacts.judge(0, &own(4), at(1)), Choice::Connect);
@@ -402,7 +402,7 @@ mod tests {
     proptest! {
         #[test]
         #[ignore = "long: a crowd"]
-        fn full_table_keeps_connected_peer(
+        fn full_contact_table_never_evicts_connected_peer(
             crowd in proptest::collection::vec((any::<u16>(), any::<u8>()), 1..900),
         ) {
             let mut contacts = Contacts::new(ContactTimings::default());

@@ -234,7 +234,7 @@ mod tests {
         }
 
         #[test]
-        fn distance_handles_wrap_around(from in any::<u32>(), step in -2048_i64..2048) {
+        fn fragment_number_distance_handles_wrap_around(from in any::<u32>(), step in -2048_i64..2048) {
             let from = u64::from(from) + 4096;
             let number = from.checked_add_signed(step).unwrap();
             prop_assert_eq!(distance(from, wire(number)), step);

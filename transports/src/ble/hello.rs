@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn prologue_depends_on_every_input() {
+    fn noise_prologue_depends_on_every_input() {
         let hello = Hello { pattern: Pattern::Payee, tag: [1, 2] };
         let other = Hello { pattern: Pattern::Stranger, tag: [1, 2] };
         let tagged = Hello { pattern: Pattern::Payee, tag: [1, 3] };

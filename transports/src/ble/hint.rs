@@ -41,7 +41,8 @@ pub enum DecodeError {
 }
 
 impl Session {
-    /// Encodes the session as a 71-character hint.
+    /// Encodes the payee's connection details as a 71-character `ble:` string for a payment
+    /// request.
     pub fn encode(&self) -> String {
         let mut bytes = self.uuid.to_vec();
         bytes.extend_from_slice(&self.key);
@@ -71,7 +72,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn session_hint_round_trips(
+        fn payee_connection_hint_round_trips(
             uuid in any::<[u8; 16]>(),
             key in any::<[u8; 32]>(),
             psm in proptest::option::of(1_u16..),

@@ -21,8 +21,8 @@ pub struct Info {
     pub psm: Option<u16>,
     /// Largest L2CAP SDU that the channel accepts, in bytes.
     pub unit_bytes_max: u16,
-    /// The peripheral's beacon. `None` while it advertises a payment session, which must not be
-    /// linkable to its id.
+    /// The peripheral's mesh beacon (node id and data fingerprint). `None` while it advertises a
+    /// payment session, which must not be linkable to its id.
     pub beacon: Option<Beacon>,
 }
 

@@ -24,9 +24,9 @@ pub const ACK_FRAGMENTS: u64 = WINDOW_FRAGMENTS / 4;
 /// connection intervals (30 ms each), and well below the minimum retransmission timeout.
 pub const ACK_DELAY_MS: u64 = 60;
 
-/// Reordering threshold: a fragment counts as lost once a transmission this many later is
-/// acknowledged. Enhanced ATT spreads fragments over up to five bearers, which reorders them by
-/// less.
+/// Reordering threshold: a fragment counts as lost once a fragment sent this many transmissions
+/// later is acknowledged. Enhanced ATT spreads fragments over up to five bearers, which reorders
+/// them by less.
 pub const OVERTAKEN_MAX: u64 = 8;
 
 /// Retransmission timeout before a round trip has been measured. A phone may start with a 50 ms
@@ -50,8 +50,8 @@ pub const FLIGHT_MIN: u64 = ACK_FRAGMENTS;
 /// checkpoint lists 64 outcomes is below 3 KiB.
 pub const OPENING_FRAME_BYTES_MAX: usize = 4_096;
 
-/// Maximum bytes of out-of-order fragments buffered for an unconfirmed peer. Together with a
-/// partial frame, such a peer can occupy 8 KiB.
+/// Maximum bytes of out-of-order fragments buffered for a peer that has not yet proved that it
+/// holds its key. Together with a partial frame, such a peer can occupy 8 KiB.
 pub const OPENING_EARLY_BYTES_MAX: usize = 4_096;
 
 /// Maximum payload of a payer's first handshake message, in bytes: the frame limit minus the Noise

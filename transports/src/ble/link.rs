@@ -25,8 +25,8 @@ mod opening;
 
 use opening::Responder;
 
-/// Size of a greeting, in bytes. The greeting is the beacon id that each mesh peer sends,
-/// encrypted, in the handshake.
+/// Size of a greeting, in bytes. The greeting is the advertised short-lived node id, which each
+/// mesh peer sends, encrypted, in the handshake.
 pub const GREETING_BYTES: usize = 4;
 
 /// An event from a [`Link`]. The order is at most one `Up`, any messages, and one `Down`.
@@ -36,7 +36,8 @@ pub enum Event {
     Up {
         /// Channel binding that both peers share and third parties cannot predict.
         handshake_hash: HandshakeHash,
-        /// The beacon id that the peer claims, unauthenticated. Present only on mesh links.
+        /// The advertised node id that the peer claims as its own, unauthenticated. Present only on
+        /// mesh links.
         greeting: Option<[u8; GREETING_BYTES]>,
     },
     /// A message that is bound to this link and cannot be a replay.
@@ -55,7 +56,7 @@ pub enum Callee {
     Stranger,
     /// The payee of a scanned payment request (Noise IK).
     Payee {
-        /// The session from the payment request's hint.
+        /// The payee's one-time UUID and public key, from its payment request.
         session: Session,
         /// The first message. It is sent in the handshake if it fits, and otherwise directly after.
         first: Vec<u8>,
@@ -67,7 +68,7 @@ pub enum Callee {
 pub struct Setting<'a> {
     /// Network tag, which must match on both peers. Only the first 255 bytes are used.
     pub network: &'a [u8],
-    /// This node's beacon id, which mesh links send in the handshake.
+    /// This node's advertised short-lived id, which mesh links send in the handshake.
     pub greeting: [u8; GREETING_BYTES],
     /// Fresh secret randomness, from which the link's keys and tag are derived.
     pub entropy: [u8; 32],
@@ -103,7 +104,7 @@ pub struct Link {
 
 #[derive(Debug)]
 enum Stage {
-    /// The peripheral is waiting for the central's hello.
+    /// The peripheral is waiting for the central's three-byte stream preamble.
     Hello(Box<Responder>),
     Handshake(Box<Handshake>),
     Open(Box<Channel>),
@@ -143,12 +144,14 @@ impl Link {
         self.initiator
     }
 
-    /// Returns whether this is a payment link, between a payer and a payee's session.
+    /// Returns whether this is a payment link between a payer and a payee, as opposed to a mesh
+    /// link.
     pub fn is_of_session(&self) -> bool {
         self.hello.is_some_and(|hello| hello.pattern == Pattern::Payee)
     }
 
-    /// Returns the tag that marks the peripheral's fragments, or `None` before the hello.
+    /// Returns the link identifier that prefixes the peripheral's fragments, or `None` until the
+    /// central's preamble has supplied it.
     pub fn tag(&self) -> Option<[u8; 2]> {
         self.hello.map(|hello| hello.tag)
     }
@@ -222,7 +225,8 @@ impl Link {
         (own == *tag).then_some(fragment)
     }
 
-    /// Returns whether a stream's first fragment has a different hello from this link's.
+    /// Returns whether a stream's first fragment has a different preamble from this link's, which
+    /// means that the central has started a new link.
     fn starts_new_link(&self, first: &[u8]) -> bool {
         let known = self.hello.filter(|_| !self.initiator);
         known.is_some_and(|hello| !first.starts_with(&hello.encode()))
@@ -239,7 +243,7 @@ impl Link {
         if core::mem::take(&mut self.reset_due) {
             return Some([tag, &Fragment::Reset.encode()].concat());
         }
-        // After receiving a goodbye, send only acknowledgements.
+        // After receiving the peer's close message, send only acknowledgements.
         let over = matches!(self.stage, Stage::Over);
         if over && self.ending.is_none() {
             return None;
@@ -289,7 +293,7 @@ impl Link {
         }
     }
 
-    /// Starts a graceful close: sends the queued messages, then a goodbye.
+    /// Starts a graceful close: sends the queued messages, then a close message.
     pub fn close(&mut self, now_ms: u64) {
         if self.ending.is_some() || matches!(self.stage, Stage::Over) {
             return;
@@ -346,7 +350,8 @@ impl Link {
         if matches!(self.stage, Stage::Over) {
             return ending;
         }
-        // A peripheral cannot send before the hello has given it the link's tag.
+        // A peripheral cannot send before the central's preamble has given it the link's identifier
+        // (tag).
         let pipe = self.hello.and_then(|_| self.pipe.deadline());
         if ending.is_some() {
             return pipe.into_iter().chain(ending).min();
@@ -367,7 +372,7 @@ impl Link {
         opening.into_iter().chain([self.last_received_ms + SILENCE_MS]).min()
     }
 
-    /// Processes the received in-order data: the hello, then each complete frame.
+    /// Processes the received in-order data: the stream preamble, then each complete frame.
     fn advance(&mut self, now_ms: u64) {
         if matches!(self.stage, Stage::Over) {
             return;
@@ -422,7 +427,7 @@ impl Link {
         }
     }
 
-    /// Marks the peer as confirmed, which lifts the limits on buffering and frame size.
+    /// Marks the peer as live and not a replay, which lifts the limits on buffering and frame size.
     fn confirm(&mut self) {
         if !self.confirmed {
             self.confirmed = true;
@@ -431,7 +436,7 @@ impl Link {
         }
     }
 
-    /// Encrypts and queues a signal. Returns whether it succeeded.
+    /// Encrypts and queues an encoded message, keep-alive or close. Returns whether it succeeded.
     fn send_signal(&mut self, signal: &[u8]) -> bool {
         debug_assert!(signal.len() <= SIGNAL_BYTES_MAX);
         let Stage::Open(channel) = &mut self.stage else {
@@ -450,7 +455,7 @@ impl Link {
     /// Aborts the link and schedules a reset to the peer.
     fn fail(&mut self, reason: CloseReason) {
         self.fail_quietly(reason);
-        // A reset needs the tag from the hello.
+        // A reset needs the link identifier from the central's preamble.
         self.reset_due = self.hello.is_some();
     }
 

@@ -30,7 +30,8 @@ use attempt::Attempt;
 use connection::Connection;
 use search::Search;
 
-/// Greeting sent in place of the beacon id when that must stay hidden.
+/// All-zero value sent in the handshake in place of this node's advertised id when that must stay
+/// hidden.
 const NO_GREETING: [u8; GREETING_BYTES] = [0; GREETING_BYTES];
 
 /// Bluetooth state machine of one device (sans-IO).
@@ -54,7 +55,7 @@ pub struct Radio {
     id: [u8; 4],
     rotate_at_ms: u64,
     digest: [u8; 32],
-    /// Number of the newest unanswered payment.
+    /// Number of this device's newest payment that has no receipt yet.
     awaits: Option<u32>,
     /// The active advertisement and its start time.
     advertised: Option<(Advertisement, u64)>,
@@ -157,13 +158,14 @@ impl Radio {
         self.contacts.judge(now_ms, &self.local_state(), address)
     }
 
-    /// Returns the UUID of the session that a payer is searching for, for use as a scan filter.
+    /// Returns the UUID advertised by the payee that this payer is searching for, for use as a scan
+    /// filter.
     pub fn searched_session(&self) -> Option<[u8; 16]> {
         self.search.as_ref().map(|search| search.session.uuid)
     }
 
-    /// Returns the address of each peer whose link is up, with its unauthenticated beacon id if it
-    /// sent one.
+    /// Returns the address of each peer whose link is up, with its unauthenticated advertised id if
+    /// it sent one.
     pub fn peers(&self) -> impl Iterator<Item = (Address, Option<[u8; 4]>)> {
         let linked = self.connections.values().filter(|connection| connection.id.is_some());
         linked.map(|connection| (connection.address, connection.greeting))
@@ -336,7 +338,8 @@ impl Radio {
             return;
         };
         let tag = connection.link.tag();
-        // Restarting the link must not extend an unconfirmed peer's handshake timeout.
+        // Restarting the link must not extend the handshake timeout of a peer that has not
+        // completed it.
         let since_ms = connection.link.unconfirmed_since_ms().unwrap_or(now_ms);
         if connection.link.receive(now_ms, bytes) {
             let entropy = self.entropy.next();
@@ -350,8 +353,8 @@ impl Radio {
         }
     }
 
-    /// Aborts a link whose tag is already in use. Notifications may reach every central, so a
-    /// duplicate tag would corrupt the other link.
+    /// Aborts a link whose two-byte identifier (tag) is already in use. Notifications may reach
+    /// every central, so a duplicate would corrupt the other link.
     fn refuse_used_tag(&mut self, id: ConnectionId) {
         let tag_of = |connection: &Connection| match connection.role {
             Role::Peripheral => connection.link.tag(),

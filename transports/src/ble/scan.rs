@@ -130,8 +130,8 @@ impl ScanPlan {
         self.rests_since_ms.map_or(0, |since| since + self.config.rest_ms)
     }
 
-    /// Returns whether the rate limit allows a scan to start. The last start is reserved for a
-    /// payment.
+    /// Returns whether the rate limit allows a scan to start. The last start in each window is
+    /// reserved for a payment.
     fn may_start(&mut self, now_ms: u64, want: Want) -> bool {
         while self.starts.front().is_some_and(|start| start + self.config.window_ms <= now_ms) {
             self.starts.pop_front();
@@ -210,7 +210,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn scan_rate_limit_reserves_start_for_payment(
+        fn rate_limit_always_leaves_one_scan_for_payment(
             wants in proptest::collection::vec((0_u8..3, 0_u64..3_000), 1..300),
             restart in any::<bool>(),
         ) {
@@ -238,7 +238,7 @@ mod tests {
         }
 
         #[test]
-        fn scan_deadline_always_yields_step(
+        fn scheduler_always_issues_command_at_its_deadline(
             wants in proptest::collection::vec(1_u8..3, 1..60),
         ) {
             let mut plan = ScanPlan::new(ScanConfig { restart_ms: Some(1_500), ..ScanConfig::default() });

@@ -62,7 +62,7 @@ pub(super) enum ReceiveEvent {
     Answer(Vec<u8>),
     /// The handshake has completed, possibly with a final message to send.
     Up { answer: Option<Vec<u8>>, handshake_hash: HandshakeHash },
-    /// The peer sent a signal.
+    /// The peer sent a message, a keep-alive or a close.
     Signal(Signal),
     /// The peer violated the protocol.
     Broken,
@@ -100,7 +100,7 @@ impl End {
         self.sent - 1
     }
 
-    /// Encrypts a signal. Returns `None` unless the channel is open.
+    /// Encrypts an encoded message, keep-alive or close. Returns `None` unless the channel is open.
     pub(super) fn seal(&mut self, signal: &[u8]) -> Option<Vec<u8>> {
         match &mut self.stage {
             Stage::Open(channel) => channel.seal(signal).ok(),

@@ -49,7 +49,7 @@ fn payment_preempts_pending_connection_attempt() {
 }
 
 #[test]
-fn previous_payee_never_receives_new_offer() {
+fn previous_payee_never_receives_new_payment() {
     let mut radio = connecting(true);
     let _ = radio.handle(1, pay(2));
     let (connection, role) = (ConnectionId(1), Role::Central);
@@ -58,7 +58,7 @@ fn previous_payee_never_receives_new_offer() {
 }
 
 #[test]
-fn stopping_payment_makes_attempt_obsolete() {
+fn stopping_payment_cancels_pending_connection_attempt() {
     let mut radio = connecting(true);
     let _ = radio.handle(1, pay(1));
     assert_eq!(radio.obsolete_attempt(), None);
@@ -67,7 +67,7 @@ fn stopping_payment_makes_attempt_obsolete() {
 }
 
 #[test]
-fn payee_cancels_mesh_attempt_without_backoff() {
+fn payee_cancels_pending_mesh_connection_without_backoff() {
     let mut radio = connecting(false);
     let _ = radio.handle(1, Input::Invite(Some((session(1), LinkKey::from_bytes([7; 32])))));
     assert_eq!(radio.obsolete_attempt(), Some(FIRST));

@@ -65,10 +65,10 @@ fn payment_uses_minimum_number_of_writes() {
     let whole = bytes(&offer["message"]);
     let all: Vec<Vec<u8>> = offer["records"].as_array().unwrap().iter().map(bytes).collect();
     let kind = |tag: u8| all.iter().filter(move |record| record[0] == tag).cloned();
-    // A payee at the same bank who knows the payer already has the certificates, enrolment grant
-    // and bulletin.
+    // A payee at the same bank who knows the payer already has the bank's certificates and status
+    // bulletin, and the payer's enrolment grant.
     let met: Vec<Vec<u8>> = kind(2).skip(1).chain(kind(3)).collect();
-    // Extend the bank checkpoint to list the last 64 decided log entries, at 21 bytes each.
+    // Extend the bank checkpoint to list the outcomes of the last 64 log entries, at 21 bytes each.
     let names: Vec<Vec<u8>> = all
         .iter()
         .map(|record| match record[0] {

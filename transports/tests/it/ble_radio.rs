@@ -21,7 +21,8 @@ fn connected(number: u64, role: Role) -> Input {
     Input::Connected { connection, address: Address([7; 16]), role, bytes_max: 182, beacon: None }
 }
 
-/// Returns the input for a central's first fragment, which holds only a hello with this tag.
+/// Returns the input for a central's first fragment, which holds only the stream preamble with this
+/// link identifier (`tag`).
 fn hello(number: u64, tag: [u8; 2]) -> Input {
     let bytes = vec![0, 0x90, 0x10, tag[0], tag[1]];
     Input::Received { connection: ConnectionId(number), bytes }
@@ -31,9 +32,10 @@ fn is_dropped(outputs: &[Output], number: u64) -> bool {
     outputs.contains(&Output::Disconnect { connection: ConnectionId(number) })
 }
 
-/// Notifications reach every central, so a second link with the same tag would break the first.
+/// Notifications reach every central, so a second link with the same identifier (tag) would break
+/// the first.
 #[test]
-fn duplicate_link_tag_is_dropped_silently() {
+fn link_with_duplicate_identifier_is_dropped_silently() {
     let mut radio = radio();
     for number in [1, 2, 3] {
         let _ = radio.handle(0, connected(number, Role::Peripheral));
@@ -63,7 +65,7 @@ fn link_restart_does_not_extend_handshake_timeout() {
 
 /// The payee may connect as a mesh peer while the payer is connecting to it.
 #[test]
-fn inbound_connection_does_not_complete_payee_attempt() {
+fn inbound_connection_does_not_complete_connecting_to_payee() {
     let mut radio = radio();
     let uuid = [5; 16];
     let session = Session { uuid, key: LinkKey::from_bytes([77; 32]).public(), psm: None };
@@ -80,9 +82,10 @@ fn inbound_connection_does_not_complete_payee_attempt() {
     assert_eq!(first.map(|bytes| bytes[2]), Some(0x11), "it pays: {outputs:?}");
 }
 
-/// The address must change even if advertising was stopped between the beacon and the session.
+/// A payment session must be advertised from a new address, even if the mesh advertisement had
+/// already stopped.
 #[test]
-fn session_advertises_from_new_address() {
+fn payment_session_advertises_from_new_address() {
     let mut radio = radio();
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -97,7 +100,7 @@ fn session_advertises_from_new_address() {
 /// A node with a new payment session briefly makes no connections, because its payer may be
 /// connecting.
 #[test]
-fn new_session_suspends_mesh_connections() {
+fn new_payment_session_suspends_mesh_connections() {
     let mut radio = radio();
     let key = LinkKey::from_bytes([77; 32]);
     let session = Session { uuid: [5; 16], key: key.public(), psm: None };
@@ -207,7 +210,7 @@ fn paused_closing_link_ends_without_busy_loop() {
             break info.link;
         }
     };
-    // Drop all further traffic, so that the goodbye is never acknowledged.
+    // Drop all further traffic, so that the close message is never acknowledged.
     simulator.air.lost_per_mille = 1_000;
     simulator.handle(1, Input::Close(link));
     simulator.handle(1, Input::Pause(link));

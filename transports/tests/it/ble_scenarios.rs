@@ -80,7 +80,7 @@ fn nodes_in_sync_never_connect() {
 }
 
 #[test]
-fn unanswered_payer_contacts_in_sync_neighbours() {
+fn payer_awaiting_receipt_contacts_already_synced_neighbours() {
     let mut simulator = village(&[9, 9, 9], RadioConditions::default());
     simulator.handle(0, Input::Await(Some(1)));
     let seen = history(&mut simulator, 0, 300_000);
@@ -91,7 +91,7 @@ fn unanswered_payer_contacts_in_sync_neighbours() {
 }
 
 #[test]
-fn each_new_payment_queries_peer_once() {
+fn each_new_payment_asks_peer_for_receipt_once() {
     let mut simulator = village(&[8, 9], RadioConditions::default());
     history(&mut simulator, 0, 60_000);
     let made = simulator.connections_made;
@@ -110,7 +110,7 @@ fn each_new_payment_queries_peer_once() {
 }
 
 #[test]
-fn link_closed_by_payment_is_reopened_for_receipt() {
+fn mesh_link_closed_during_payment_reopens_for_receipt() {
     let mut simulator = village(&[8, 9], RadioConditions::default());
     let seen = history(&mut simulator, 0, 5_000);
     assert_eq!((ups(&seen).len(), downs(&seen).len()), (1, 0), "they are at it");
@@ -129,7 +129,7 @@ fn link_closed_by_payment_is_reopened_for_receipt() {
 }
 
 #[test]
-fn beaconless_in_sync_nodes_disconnect_without_link() {
+fn synced_nodes_without_advertised_fingerprint_disconnect_before_handshake() {
     let mut simulator = BleSimulator::new(7, RadioConditions::default());
     for _ in 0..2 {
         let at = simulator.add(Config { service_data: false, ..Config::new(b"village") });
@@ -142,7 +142,7 @@ fn beaconless_in_sync_nodes_disconnect_without_link() {
 }
 
 #[test]
-fn payment_finds_payee_by_hint() {
+fn payer_finds_payee_by_uuid_in_payment_request() {
     let mut simulator = village(&[1, 1], RadioConditions::default());
     let (session, key) = invite();
     simulator.handle(0, Input::Invite(Some((session, key))));
@@ -190,7 +190,7 @@ fn payer_finds_payee_despite_existing_mesh_link() {
 }
 
 #[test]
-fn absent_payee_times_out() {
+fn payment_to_absent_payee_times_out() {
     let mut simulator = village(&[1, 1], RadioConditions::default());
     let (session, _) = invite();
     simulator.handle(1, Input::Pay { session, first: vec![16; 300], until_ms: 20_000 });
@@ -201,7 +201,7 @@ fn absent_payee_times_out() {
 
 /// An impostor can copy the session UUID from the QR code, but lacks the payee's private key.
 #[test]
-fn impostor_without_session_key_gets_no_offer() {
+fn impostor_without_payee_key_cannot_read_payment() {
     let mut simulator = village(&[1, 1], RadioConditions::default());
     let (session, _) = invite();
     let other = LinkKey::from_bytes([78; 32]);
@@ -254,7 +254,7 @@ fn several_centrals_share_one_peripheral() {
 }
 
 #[test]
-fn address_rotates_with_id_and_session() {
+fn address_changes_with_node_id_and_payment_session() {
     let mut simulator = village(&[1], RadioConditions::default());
     let mut known = Vec::new();
     for now_ms in (3_000..6_000_000).step_by(10_000) {
@@ -306,7 +306,7 @@ fn hostile_centrals_are_limited_and_timed_out() {
     }
     for central in 1..101 {
         let connection = simulator.connect(central, 0);
-        // Each central sends an incomplete hello.
+        // Each central sends an incomplete stream preamble.
         simulator.inject(0, connection, &[0x00, 0x90, 0x10]);
     }
     simulator.advance(100);
@@ -318,7 +318,7 @@ fn hostile_centrals_are_limited_and_timed_out() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
     /// Wherever a payment is interrupted, it completes once the devices are back in range, and
-    /// every retry carries the same offer.
+    /// every retry carries the same payment message.
     #[test]
     fn interrupted_payment_resumes(
         seed in any::<u64>(),

@@ -165,7 +165,8 @@ impl BleSimulator {
             Address(address)
         };
         let [central, peripheral] = [from, to].map(|at| address(&self.stations[at]));
-        // Give the central the beacon that it would read from INFO.
+        // Give the central the beacon (node id and data fingerprint) that it would read from the
+        // INFO characteristic.
         let beacon = self.stations[to].radio.beacon();
         let info = Info { psm: None, unit_bytes_max: 0, beacon }.encode();
         let beacon = info::decode(&info).unwrap().beacon;

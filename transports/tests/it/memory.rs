@@ -52,7 +52,7 @@ fn run(seed: u64) -> Vec<(Duration, LinkEvent)> {
 }
 
 #[test]
-fn seed_determines_run() {
+fn same_seed_reproduces_simulation_run() {
     assert_eq!(run(1), run(1));
     assert_ne!(run(1), run(2));
 }
@@ -108,7 +108,7 @@ proptest! {
 }
 
 #[test]
-fn link_survives_only_short_separation() {
+fn link_survives_only_brief_time_out_of_range() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     assert!(matches!(network.next_event(seconds(1), two), Some(LinkEvent::Up(_))));
     network.set_place(seconds(2), two, 1);
@@ -129,7 +129,7 @@ fn link_survives_only_short_separation() {
 }
 
 #[test]
-fn cut_handshake_emits_no_events() {
+fn link_cut_during_handshake_emits_no_events() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     network.cut(Duration::ZERO, two, link, 10);
     network.advance(seconds(60));
@@ -147,7 +147,7 @@ fn connect_rejects_self_and_unknown_node() {
 }
 
 #[test]
-fn window_stays_full_until_receiver_reads() {
+fn send_window_stays_full_until_receiver_reads() {
     let (mut network, one, two, link) = two_nodes(1, Conditions::default());
     let now = seconds(1);
     let mut accepted = 0;

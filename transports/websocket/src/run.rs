@@ -170,7 +170,7 @@ where
     }
 }
 
-/// Sends a frame. Returns `Exhausted` if there is none to send, and never completes if the socket
+/// Sends a frame. Returns `Exhausted` if `frame` is `None`, and never completes if the socket
 /// fails.
 async fn send_frame<S>(
     sink: &mut SplitSink<S, Vec<u8>>,

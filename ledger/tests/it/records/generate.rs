@@ -379,7 +379,8 @@ fn entry() -> impl Strategy<Value = (Header, Vec<u8>)> {
 fn proof() -> impl Strategy<Value = (Header, Header)> {
     (header(), header(), any::<bool>()).prop_map(|(a, mut b, apart)| {
         if apart && a.kind.class() == Class::Money && a.sequence() < u32::MAX {
-            // The next header has the same serial, a zero spending total and a wrong previous hash.
+            // The next header uses the same grant, but has a zero spending total and a wrong
+            // previous hash.
             b.kind = Kind::GRANT_REQUEST;
             (b.amount, b.spent_total) = (Amount::ZERO, Amount::ZERO);
             b.position = world::position(a.sequence() + 1, Hash([0x77; 32]));

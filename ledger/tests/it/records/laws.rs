@@ -15,7 +15,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(512))]
 
     #[test]
-    fn items_round_trip(draft in generate::item()) {
+    fn generated_records_round_trip_through_encoding(draft in generate::item()) {
         let network = world::network().id();
         let item = draft.sign();
         let bytes = item.encode();
@@ -29,7 +29,7 @@ proptest! {
     }
 
     #[test]
-    fn random_mutation_is_rejected_or_differs(
+    fn randomly_mutated_record_is_rejected_or_decodes_differently(
         draft in generate::item(),
         at in any::<prop::sample::Index>(),
         mask in 1u8..,
@@ -52,7 +52,7 @@ proptest! {
     }
 
     #[test]
-    fn plaintexts_and_statements_round_trip(
+    fn entry_and_receipt_plaintexts_round_trip(
         plaintext in generate::plaintext(),
         statement in generate::statement(),
     ) {

@@ -279,8 +279,8 @@ fn checkpoints(refused: &mut Refused) {
     let frontier = Some(Frontier { sequence: 3, hash: Hash([0; 32]) });
     let plain = Checkpoint { frontier, live: List::default(), ..good };
     let bytes = encode(&plain);
-    // Corrupt the first name's outcome byte. Names start after 102 bytes and two 2-byte list
-    // lengths.
+    // Corrupt the first outcome in the checkpoint's `names` list, which starts after 102 bytes and
+    // two 2-byte list lengths.
     let outcome = patched(&bytes, 106 + 20, &[3]);
     refused.signed::<Checkpoint>("unknown outcome", "canonical", &outcome, &key);
     let flag = patched(&bytes, 65, &[2]);
@@ -453,7 +453,8 @@ pub(crate) fn bodies(network: &NetworkId) -> Value {
     let stranger = sealing("payer").agree(&sealing("stranger").public()).unwrap();
     let plaintext = named.plaintext.unwrap();
     let wrapped = seal::seal(network, &header.head(), &key, Some(&stranger), &plaintext);
-    // Keep the payee's view tag, so that only the commitment check can reject the body.
+    // Keep the tag by which the payee recognises the body, so that only the key commitment check
+    // can reject it.
     let wrong = [&body[..33], &wrapped[33..]].concat();
     vec![
         row("iv changed", "bank", "commitment", &flip(0)),

@@ -181,7 +181,7 @@ fn vector(reader: &mut Reader<'_>) -> Value {
 
 fn run(reader: &mut Reader<'_>) -> Value {
     let (base, bitmap) = (reader.u32(), reader.counted());
-    // One tag follows for each stretch of consecutive set bits.
+    // One entry hash follows for each stretch of consecutive set bits in the bitmap.
     let mut bits = [0; 8];
     let bytes = super::json::unhex(&bitmap);
     bits[..bytes.len()].copy_from_slice(&bytes);

@@ -63,10 +63,11 @@ pub(crate) struct Meeting {
     pub(crate) items: [Vec<Vec<u8>>; 2],
     pub(crate) own: [Vec<AuthorId>; 2],
     pub(crate) force: [bool; 2],
-    /// Whether the initiator expects the replicas to differ, and so sends symbols with its opening.
+    /// Whether the initiator expects the replicas to differ, and so sends set-reconciliation
+    /// symbols with its opening message.
     pub(crate) differs: bool,
     /// Transcript indexes of messages to drop. Real links lose none, but this is the only way to
-    /// show the fallback after a symbol stream fails.
+    /// show the fallback after set reconciliation fails.
     pub(crate) lost: Vec<usize>,
 }
 
@@ -240,7 +241,7 @@ fn digests(network: &NetworkId) -> Value {
     json!({ "accumulators": accumulators.collect::<Vec<_>>(), "replicas": replicas })
 }
 
-/// Encodes a sync subject: a bank number or an author id.
+/// Encodes a bank number or an author id, as sync hashes it.
 pub(crate) fn subject_bytes(of: &Subject) -> Vec<u8> {
     match of {
         Subject::Bank(bank) => bank.0.to_le_bytes().to_vec(),

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 /// Returns a hex `ranges` message that lists `count` elements for the full range.
 fn listed(count: usize) -> String {
-    // Author tags must ascend as little-endian integers.
+    // The short author ids must ascend as little-endian integers.
     let element = |at: usize| format!("{:02x}0000000001000000", at + 1);
     let elements: String = (0..count).map(element).collect();
     format!("0b00{count:02x}{elements}")
@@ -18,15 +18,15 @@ fn certificates(count: usize) -> String {
     format!("0c0001000100{count:02x}00{rows}00")
 }
 
-/// Returns a hex `symbols` message with `count` zero symbols for the full range, numbered from
-/// `start`.
+/// Returns a hex `symbols` message with `count` all-zero set-reconciliation symbols for the full
+/// key range, numbered from `start`.
 fn symbols(start: u16, count: usize) -> String {
     let [low, high] = start.to_le_bytes();
     format!("0600{low:02x}{high:02x}{}", "00".repeat(12 * count))
 }
 
-/// Returns a hex `more` message with an all-zero sketch of `bytes` bytes and `own` position
-/// prefixes.
+/// Returns a hex `more` message (a request for more set-reconciliation symbols) with an all-zero
+/// difference sketch of `bytes` bytes, and `own` key-space prefixes.
 fn more(bytes: usize, own: usize) -> String {
     format!("07001900{}{}", "00".repeat(bytes), "beef".repeat(own))
 }
@@ -40,7 +40,8 @@ fn rows(rows: &[(&str, String)]) -> Value {
 
 /// Returns sync messages that decode. A new session rejects all but the openings as out of order.
 pub(crate) fn taken() -> Value {
-    // A bitmap with three separate set bits, including bit 63, and a tag for each.
+    // A bitmap of sequence numbers with three separate set bits, including bit 63, and an entry
+    // hash for each.
     let run = "07000000 08 8100000000000080 aaaaaaaa bbbbbbbb cccccccc";
     let records = "aaaa 2c01 0105 0100 70110100 bbbb cccc";
     rows(&[

@@ -98,7 +98,7 @@ fn entry(network: &NetworkId, at: usize) -> Item {
     Item::Entry(world::entries(network)[at].entry.clone().into_inner())
 }
 
-/// Returns the payer's first checkpoint, which decides no entries.
+/// Returns the bank's first checkpoint for the payer, which lists no settlement outcomes.
 fn first_checkpoint(network: &NetworkId) -> Item {
     Item::Checkpoint(world::checkpoints(network)[0].1.clone().into_inner())
 }
@@ -151,8 +151,8 @@ fn equal(network: &NetworkId) -> Sides {
     [items.clone(), items]
 }
 
-/// Scenario: the initiator has a newer checkpoint. The responder has two entries that this
-/// checkpoint decides and one that it does not.
+/// Scenario: the initiator has a newer bank checkpoint. The responder has two entries that this
+/// checkpoint settles and one that it does not.
 fn newer_checkpoint(network: &NetworkId) -> Sides {
     let common = [
         certificate(network, 0),
@@ -211,7 +211,7 @@ fn evidence(network: &NetworkId) -> Sides {
     sides(&[&common[..], &[proof, freeze]].concat(), &[&common[..], &entries[..]].concat())
 }
 
-/// Scenario: the sides hold only certificates and bulletins, and differ in both.
+/// Scenario: the sides hold only bank records (certificates and bulletins), and differ in both.
 fn banks(network: &NetworkId) -> Sides {
     let newer = Bulletin { epoch: 5, time: world::bulletin().time + 60, ..world::bulletin() };
     let newer = Item::Bulletin(world::by_bank(network, newer).into_inner());
@@ -233,8 +233,8 @@ fn cache(network: &NetworkId) -> Sides {
     sides(&initiator, &[&common[..], &[proof]].concat())
 }
 
-/// Scenario: a faulty bank signed two grants with the same serial and two checkpoints with the same
-/// number.
+/// Scenario: a faulty bank signed two grants with the same serial number and two checkpoints with
+/// the same number.
 fn ties(network: &NetworkId) -> Sides {
     let twice = Grant { cap: amount(200_000), ..world::grant() };
     let twice = Item::Grant(world::by_bank(network, twice).into_inner());
@@ -270,7 +270,7 @@ pub(crate) fn meetings(network: &NetworkId) -> Vec<(&'static str, Meeting)> {
     let mut large = Meeting::new(0xbc, many(network, 4, 40));
     large.own = [4, 44].map(|at| vec![TestAuthor::new(at).author()]);
     let mut failed = Meeting::new(0xbd, many(network, 20, 17));
-    // Drop the symbols that answer the first `more` request.
+    // Drop the set-reconciliation symbols that answer the first `more` request.
     failed.lost = vec![5];
     let mut unheard = Meeting::new(0xbe, many(network, 2, 1));
     unheard.lost = vec![1];

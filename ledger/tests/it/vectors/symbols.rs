@@ -1,25 +1,25 @@
 //! An independent implementation of the set reconciliation primitives in
-//! `docs/protocol/protocol.md`: author tags, state tags, symbols and sketches. Also builds
-//! `symbols.json`.
+//! `docs/protocol/protocol.md`: short ids (author tags), short state hashes (state tags), coded
+//! symbols and difference sketches. Also builds `symbols.json`.
 
 use super::json::hex;
 use serde_json::{Value, json};
 
-/// The prime modulus of symbol arithmetic, 2^40 - 87.
+/// The prime modulus of set-reconciliation arithmetic, 2^40 - 87.
 pub(crate) const P: u64 = 1_099_511_627_689;
-/// Number of levels in a sketch, each of [`CELLS`] one-byte cells.
+/// Number of levels in a set-difference sketch, each of [`CELLS`] one-byte cells.
 const LEVELS: usize = 14;
 const CELLS: usize = 32;
 
-/// A set element as (author tag, state tag).
+/// A set element, as the short id of a bank or author and the short hash of its state.
 pub(crate) type Element = (u64, u32);
 
-/// Computes the author tag of an encoded bank or author, under the session key `K_short`.
+/// Computes the short id of an encoded bank or author, under the session key `K_short`.
 pub(crate) fn author_tag(short: &[u8; 32], subject: &[u8]) -> u64 {
     1 + wide(short, subject) % (P - 1)
 }
 
-/// Computes the state tag of a set element, under the session key `K_tag`.
+/// Shortens a state hash to a non-zero 32-bit value, under the session key `K_tag`.
 pub(crate) fn state(tag: &[u8; 32], element: &[u8; 32]) -> u32 {
     u32::try_from(wide(tag, element) >> 32).unwrap().max(1)
 }
@@ -35,7 +35,8 @@ fn mix(value: u64) -> u64 {
     value ^ value >> 31
 }
 
-/// Returns the indexes below `end` of the symbols that an author tag contributes to.
+/// Returns the indexes below `end` of the set-reconciliation symbols to which the element with this
+/// short id contributes.
 pub(crate) fn places(author: u64, end: u64) -> Vec<u64> {
     let draw = |k: u64| mix(author.wrapping_add(k.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
     let near = |n: &u64| (draw(n / 4 + 1) >> (16 * (n % 4)) & 0xffff) * (n + 2) < 1 << 17;
@@ -157,7 +158,8 @@ fn row(name: &str, ours: &[Element], theirs: &[Element], count: usize) -> Value 
 
 /// Returns the content of `symbols.json`.
 pub(crate) fn build() -> Value {
-    // The last tag makes `u` in `places` reach its maximum, 2^32, on the first iteration.
+    // The last short id makes the random value `u` in `places` reach its maximum, 2^32, on the
+    // first iteration.
     let authors = [1, 2, 86, 0x12_3456_789a, P - 1, 710_337_961_327];
     let places = authors.map(|author| {
         json!({ "author": tag(author), "check": check(author), "places": places(author, 1024) })

@@ -262,8 +262,8 @@ pub(crate) struct NamedEntry {
     pub(crate) plaintext: Option<Plaintext>,
 }
 
-/// An entry to build: name, kind, grant serial, amount, spending total, plaintext, and the raw body
-/// for unencrypted kinds.
+/// An entry to build: name, kind, grant serial number, amount, spending total, plaintext, and the
+/// raw body for unencrypted kinds.
 type Step<'a> = (&'static str, Kind, u16, u64, u64, Option<Plaintext>, &'a [u8]);
 
 /// Returns the payer's money log and then its document log, covering every entry kind.
@@ -434,7 +434,7 @@ pub(crate) fn freezes(network: &NetworkId) -> Vec<(&'static str, Verified<Signed
     .into()
 }
 
-/// Returns a bulletin with the latest bank time that its epoch allows.
+/// Returns a bank bulletin (periodic signed status) with the latest time that its number allows.
 pub(crate) fn bulletin() -> Bulletin {
     Bulletin {
         version: VERSION,

@@ -26,7 +26,7 @@ fn live(serial: u16, total: u64, settled: u64) -> List<LiveGrant, 17> {
     List::new(vec![LiveGrant { serial: Serial(serial), total, settled }]).unwrap()
 }
 
-/// Sets a checkpoint's settled frontier to `last`, with a carry window of 40 entries after it.
+/// Makes a checkpoint settle all entries up to `last`, and allow 40 more to be relayed.
 fn set_frontier(record: &mut Checkpoint, last: &Claim) {
     record.frontier = Some(Frontier { sequence: last.sequence(), hash: last.id });
     record.carry_to = last.sequence() + 40;
@@ -47,7 +47,7 @@ fn judge_with(scene: &Fixture, held: &[Claim]) -> Judgement {
 }
 
 #[test]
-fn only_complete_checkpoint_replaces_previous_header() {
+fn omitting_previous_header_requires_complete_bank_checkpoint() {
     for (is_complete, expected) in
         [(false, not_now(DeferReason::MissingPrevious)), (true, accept(1))]
     {
@@ -69,7 +69,7 @@ fn only_complete_checkpoint_replaces_previous_header() {
 }
 
 #[test]
-fn later_grant_needs_checkpoint_up_to_its_start() {
+fn new_grant_needs_checkpoint_covering_all_earlier_entries() {
     let mut payer = Writer::new(A, 1);
     let written: Vec<_> = (0..3).map(|_| payer.pay(10)).collect();
     let later = |grant: &mut hundi_ledger::record::grant::Grant| grant.first_sequence = 3;
@@ -92,7 +92,7 @@ fn later_grant_needs_checkpoint_up_to_its_start() {
 /// The payee holds a payment at sequence 0, but the bank's checkpoint has passed that number
 /// without listing it, or lists a different entry.
 #[test]
-fn held_payment_unknown_to_bank_defers_new_payments() {
+fn earlier_payment_unknown_to_bank_defers_new_payments() {
     let mut payer = Writer::new(A, 1);
     let mut clone = payer.clone();
     let held = clone.pay(5);
@@ -129,10 +129,10 @@ fn held_payment_unknown_to_bank_defers_new_payments() {
     assert_ne!(judge_with(&expired, &[held.claim]), not_now(DeferReason::TooManyUnsettled));
 }
 
-/// Invariant I3 (solvency) at the payee: settled, held and new payments together must fit the
-/// grant's limit.
+/// Invariant I3 (solvency) at the payee: settled payments, unsettled ones that the payee holds, and
+/// the new payment together must fit the grant's limit.
 #[test]
-fn settled_and_held_payments_count_against_limit() {
+fn settled_and_pending_payments_count_against_grant_limit() {
     let scene = |settled| {
         Fixture::new().with_items(&[checkpoint_with(author(A, 1), 1, |record| {
             record.live = live(1, 0, settled);
@@ -161,8 +161,9 @@ fn conflict_with_checkpointed_entry_is_refused() {
     assert_eq!(before.judge(), refuse(RefusedContradiction));
 }
 
-/// A relay receives a payment below the settled frontier that the checkpoint does not list. It
-/// caches the payment as double-spend evidence if the checkpoint is marked complete.
+/// A relay receives a payment whose sequence number the bank has already processed, but that the
+/// checkpoint does not list. It caches the payment as double-spend evidence if the checkpoint is
+/// marked complete.
 #[test]
 fn payment_omitted_from_complete_checkpoint_is_cached() {
     let mut payer = Writer::new(A, 1);
@@ -172,7 +173,8 @@ fn payment_omitted_from_complete_checkpoint_is_cached() {
     for (total, is_complete, expected) in [
         (70, false, Status::Decided),
         (70, true, Status::Cached),
-        // Also evidence: the payment's total (30) exceeds the total at the frontier.
+        // Also evidence of a double spend: the payment's running total (30) exceeds the
+        // checkpoint's.
         (29, false, Status::Cached),
     ] {
         let checkpoint = checkpoint_with(payer.id, 1, |record| {
@@ -186,10 +188,10 @@ fn payment_omitted_from_complete_checkpoint_is_cached() {
     }
 }
 
-/// An author that renews its limit often has many grants that can no longer be spent but are still
-/// in their claim period.
+/// An author that renews its limit often has many grants that can no longer be spent, but under
+/// which the bank still settles payments.
 #[test]
-fn seventeenth_grant_keeps_payment_under_first() {
+fn payment_under_oldest_grant_survives_many_newer_grants() {
     let mut payer = Writer::new(A, 1);
     let mut node = Node::with(&[certificate(A, 1, &[]), grant(payer.id, 0), grant(payer.id, 1)]);
     assert_eq!(node.ingest(&payer.pay(10).bytes), Some(Status::Stored));

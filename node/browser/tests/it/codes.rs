@@ -85,7 +85,7 @@ fn scanning_unrelated_codes_records_no_payment() {
 }
 
 #[test]
-fn route_query_returns_choice_or_descriptive_error() {
+fn payment_route_query_returns_route_or_descriptive_error() {
     let mut gateway = Gateway::new();
     let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
     let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi's Tea");

@@ -11,14 +11,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Start time of the tests, in seconds after the test bank's `START`.
 const BEGIN_S: u32 = 100;
 
-/// Counter that gives each page distinct entropy.
+/// Counter that gives each simulated wallet page distinct entropy.
 static PAGES: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Default)]
 pub struct Page {
     phone: Phone,
     pub files: [Vec<u8>; 2],
-    /// Snapshots of both files after every write.
+    /// Snapshots of both log files after every write.
     pub past: Vec<[Vec<u8>; 2]>,
     pub now_ms: u64,
     number: u64,

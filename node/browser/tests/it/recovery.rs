@@ -50,7 +50,7 @@ fn log_compaction_bounds_size_and_survives_crash() {
 }
 
 #[test]
-fn stale_restored_copy_stops_signing_after_sync() {
+fn wallet_restored_from_stale_backup_stops_signing_after_sync() {
     let mut gateway = Gateway::new();
     let (mut asha, mut ravi) = (gateway.join(ASHA, 100_000, "Asha"), gateway.join(RAVI, 1, "Ravi"));
     let requests: Vec<Request> =

@@ -14,7 +14,7 @@ fn wallet_snapshot(page: &mut Page) -> Value {
 }
 
 #[test]
-fn released_wallet_logs_open_and_can_pay() {
+fn wallet_logs_from_earlier_releases_open_and_can_pay() {
     let mut gateway = Gateway::new();
     if let Some(dir) = std::env::var_os("KEEP") {
         let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");

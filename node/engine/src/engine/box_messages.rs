@@ -14,7 +14,8 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::item::Item;
 
 impl Engine {
-    /// Runs `act` on the mailbox, if this node is a village hub.
+    /// Runs `act` on the store-and-forward mailbox, if this node is a village hub (a relay for web
+    /// wallets).
     pub(super) fn with_mailbox(
         &mut self,
         step: &mut Step<'_>,
@@ -90,8 +91,8 @@ impl Engine {
         }
     }
 
-    /// Handles a payment offer that names no payee. A hub stores it for whoever it pays. An offer
-    /// from a hub or gateway is ignored unless it pays this device.
+    /// Handles a payment offer that names no payee. A village hub stores it until the payee
+    /// connects. An offer from a hub or gateway is ignored unless it pays this device.
     pub(super) fn handle_offer(&mut self, step: &mut Step<'_>, link: LinkId, offer: Offer) {
         if self.links.is_box(link) {
             if let Some(id) =
@@ -117,8 +118,9 @@ impl Engine {
         }
     }
 
-    /// Stores an offered payment in the mailbox. Only the payer may name the payee. An unaddressed
-    /// payment is stored only while the replica holds it as undecided.
+    /// Stores an offered payment in the hub's mailbox. Only the payer may name the payee. A payment
+    /// without a named payee is stored only while the replica holds it as awaiting the bank's
+    /// decision.
     fn store_in_mailbox(
         &mut self,
         step: &mut Step<'_>,
@@ -154,7 +156,8 @@ impl Engine {
         }
     }
 
-    /// Acknowledges an incoming payment to every connected hub, unless it still awaits a verdict.
+    /// Acknowledges an incoming payment to every connected hub, unless this device has not yet
+    /// accepted or refused it.
     pub(super) fn acknowledge_to_boxes(&mut self, step: &mut Step<'_>, id: &Hash) {
         let Some(said) = self.wallet.as_ref().and_then(|wallet| wallet.acknowledgement(id)) else {
             return;

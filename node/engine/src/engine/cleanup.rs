@@ -1,5 +1,5 @@
-//! Incremental cleanup, one batch per call: expired grants, receipts and guest authors, and
-//! evictions from a full village.
+//! Incremental cleanup, one batch per call. Deletes expired grants, old receipts and inactive
+//! authors, and evicts authors when a node holds too many.
 
 use super::Engine;
 use crate::limit_counters::Cap;
@@ -15,7 +15,8 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sort::OrderBy;
 
 impl Engine {
-    /// Selects the retention policy for this node's role: gateway, village member or neither.
+    /// Selects the retention policy for this node's role: gateway, member of a village (a named
+    /// group of nearby nodes) or neither.
     pub(super) fn update_retention(&mut self) {
         let village = self.links.has_village().then_some(Policy::Village);
         let policy = self.links.filters().then_some(Policy::Gateway).or(village);
@@ -27,7 +28,8 @@ impl Engine {
         self.replica().is_lapsing() || self.retention.has_work()
     }
 
-    /// Processes the next batch of grant expiry or, if none is pending, of the retention sweep.
+    /// Deletes the next batch of expired grants or, if none is pending, of records past their
+    /// retention period.
     pub(super) fn clean_up(&mut self, step: &mut Step<'_>) {
         if self.replica().is_lapsing() {
             let changes = self.relay.replica_mut().lapse_page(step);
@@ -49,7 +51,8 @@ impl Engine {
         self.delete_authors(step, guests);
     }
 
-    /// Selects the authors to evict if this village node holds more than `threshold`.
+    /// Selects the authors to evict, if this node belongs to a village (a local replication group)
+    /// and holds more than `threshold` authors.
     pub(super) fn plan_evictions(&mut self, step: &mut Step<'_>, threshold: usize) {
         let replica = self.relay.replica();
         let held = replica.authors().len() - replica.alerts_len();
@@ -65,8 +68,8 @@ impl Engine {
         self.retention.evicting = excess.map(|(_, author)| author).collect();
     }
 
-    /// Evicts the next batch of authors. During a sync session a village may grow to twice its
-    /// limit, so that the result does not depend on arrival order.
+    /// Evicts the next batch of authors. During a sync session a node may hold twice its limit of
+    /// authors, so that the result does not depend on arrival order.
     pub(super) fn evict(&mut self, step: &mut Step<'_>) {
         self.plan_evictions(step, 2 * VILLAGE_AUTHORS_MAX);
         let page = take_page(&mut self.retention.evicting);

@@ -63,9 +63,9 @@ impl Engine {
     /// Returns the keys of the stored items that a gateway should submit to its bank after a
     /// restart.
     ///
-    /// These are the undecided entries, the outbox ([`Control::KeepOutbox`]) and the bulletins,
-    /// from which the bank can detect that its journal is stale. `shelf` is as for
-    /// [`Engine::handle`].
+    /// These are the log entries awaiting the bank's decision, the outbox ([`Control::KeepOutbox`])
+    /// and the bank's signed heartbeats (bulletins), from which it can detect that its journal is
+    /// stale. `shelf` is as for [`Engine::handle`].
     pub fn unsubmitted_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
         let cached = self.replica().cached().map(|(key, _)| key);
         let banks = self.replica().trust().network().definition().banks.iter();
@@ -90,13 +90,14 @@ impl Engine {
         self.links.gossips()
     }
 
-    /// Returns whether a link's peer has announced a different village from this node's.
+    /// Returns whether a link's peer has announced a different village (local replication group)
+    /// from this node's.
     pub fn is_foreign(&self, link: LinkId) -> bool {
         self.links.is_foreign(link)
     }
 
-    /// Returns the digest to advertise to neighbours. A neighbour with the same digest has nothing
-    /// new in its core for this node.
+    /// Returns the digest to advertise to neighbours. A neighbour with the same digest has no
+    /// replicated records that this node lacks.
     pub fn advertised_digest(&self) -> Hash {
         if self.links.has_village() { self.replica().village_digest() } else { self.digest() }
     }
@@ -125,8 +126,8 @@ impl Engine {
         self.links.uplink_idle_since_ms()
     }
 
-    /// Returns the status of alert sync, the data budget and gateway filtering at `now` (Unix
-    /// seconds).
+    /// Returns the status of freeze and double-spend proof sync, the mobile data budget and gateway
+    /// filtering at `now` (Unix seconds).
     pub fn mesh_status(&self, now: u32) -> MeshStatus {
         let replica = self.replica();
         let mut status = MeshStatus {

@@ -20,8 +20,8 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::sync::Out;
 
 impl Engine {
-    /// Handles a new link: authenticates this device, starts a sync session and re-offers
-    /// unanswered payments.
+    /// Handles a new link: authenticates this device, starts a sync session and resends payments
+    /// that have no receipt yet.
     pub(super) fn link_up(
         &mut self,
         step: &mut Step<'_>,
@@ -39,7 +39,7 @@ impl Engine {
             step.send(id, Payload::Message(Message::Prove(prove).encode()));
         }
         self.start_session(step, id);
-        // A village hub gets the offers later, once it has authenticated.
+        // A village hub is sent these payments later, once it has authenticated.
         let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
         for offer in wallet.unanswered_offers(self.relay.replica(), step) {
             step.send(id, Payload::Message(offer));
@@ -87,8 +87,8 @@ impl Engine {
                 self.watch_neighbours(step);
             }
             Some(PeerMessage::Village) => {
-                // Sync sessions do not carry the enrolment grant of a guest or of a device from
-                // another village, so send it directly.
+                // Send the grant that certifies this device's key directly. Sync sessions omit it
+                // if the device has no spending grant or pending entry, or is from another village.
                 if let Some(own) = self.own_author().filter(|_| self.config.prove_links) {
                     step.send(id, Payload::Item(Key::Grant(own, Serial::ENROLMENT)));
                 }
@@ -116,8 +116,8 @@ impl Engine {
         self.choose_offers(step, id);
     }
 
-    /// Selects what the session offers, as soon as its peer is known to be a gateway or from
-    /// another village.
+    /// Selects the records that a sync session offers, as soon as its peer is known to be a gateway
+    /// or a node of another village (replication group).
     fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
         if self.links.needs_offers(id) {
             self.links.select_offers(step, self.relay.replica(), id, &self.own_keys());
@@ -148,7 +148,7 @@ impl Engine {
         }
     }
 
-    /// Finishes a sync session: records which payments the peer now carries, pushes items that
+    /// Finishes a sync session: records which payments the peer has a copy of, pushes items that
     /// sessions omit, and renews the offline limit if due.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
         let (replica, was_met) = (self.relay.replica(), self.links.has_synced(id));
@@ -181,9 +181,9 @@ impl Engine {
         self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
     }
 
-    /// Pushes this device's undelivered items to a gateway. After a bank restore, these include
-    /// every retained payment, one batch per session. The session after the last batch confirms
-    /// delivery.
+    /// Pushes this device's undelivered items to a gateway. After the bank is restored from a
+    /// backup, these include every retained payment, one batch per sync session. The session after
+    /// the last batch confirms delivery.
     fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
         let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
         let mut own: BTreeSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();

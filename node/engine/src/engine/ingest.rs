@@ -17,10 +17,11 @@ use hundi_ledger::replica::{Change, Key, Status};
 use hundi_ledger::seal::DecryptedBody;
 use hundi_ledger::trust::VerifiedItem;
 
-/// Extra information about an entry that arrived in a payment offer.
+/// Extra information about a log entry that arrived in a payment offer (a payer's direct message to
+/// the payee).
 #[derive(Default)]
 pub(super) struct OfferContext {
-    /// Whether the entry came in an offer, so that its payer expects a reply on the link.
+    /// Whether the entry came in a payment offer, so that its payer expects a reply on the link.
     pub(super) offered: bool,
     /// The header of the payer's preceding entry.
     pub(super) previous: Option<SignedHeader>,
@@ -55,7 +56,8 @@ impl Engine {
         taken.map_or_else(|published| published, Published::from)
     }
 
-    /// Verifies a name card and passes it to the wallet. Cards are never replicated or forwarded.
+    /// Verifies a name card (a bank-signed record of an author's name) and passes it to the wallet.
+    /// Cards are never replicated or forwarded.
     fn ingest_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) -> Published {
         if self.wallet.is_none() {
             return Published::Known;
@@ -225,8 +227,8 @@ impl Engine {
             if step.has_put(&key) {
                 step.event(Event::ItemNew { key });
                 self.outbox.note_new(step, key, source);
-                // A proof created here is forwarded as a local item. Gossip spreads only the entry
-                // that arrived, and its sender may lack the conflicting one.
+                // Forward a double-spend proof created here as a local item. Gossip spreads only
+                // the entry that arrived, and its sender may lack the conflicting one.
                 let made_here = matches!(key, Key::Proof(_)) && !proof_arrived;
                 self.forward(step, key, if made_here { Source::Local } else { source });
             }

@@ -27,17 +27,18 @@ pub struct Status {
     pub failed: bool,
     /// The numbers of the last write batch issued and of the last one acknowledged as durable.
     pub persists: (u64, u64),
-    /// The digest of the replicated core. See [`Engine::digest`].
+    /// The digest of the records that peers keep in sync. See [`Engine::digest`].
     pub digest: Hash,
     /// Number of known authors.
     pub authors: usize,
-    /// Number of entries in the replicated core.
+    /// Number of log entries that peers keep in sync, excluding those in the best-effort cache.
     pub entries: usize,
     /// Number of entries and receipts in the best-effort cache.
     pub cached: usize,
     /// The authors against whom a double-spend proof is held.
     pub proven: Vec<AuthorId>,
-    /// Number of stored bank faults. See [`crate::Event::BankFault`].
+    /// Number of stored conflicts between a bank's own signed records. See
+    /// [`crate::Event::BankFault`].
     pub faults: usize,
     /// Number of open links.
     pub links: usize,
@@ -73,8 +74,8 @@ impl Engine {
         self.relay.replica()
     }
 
-    /// Returns the digest of the replicated core. Two nodes have equal digests exactly when their
-    /// cores are equal.
+    /// Returns the digest of the records that peers keep in sync (the core). Two nodes have equal
+    /// digests exactly when those records are equal.
     pub fn digest(&self) -> Hash {
         self.replica().digest()
     }
@@ -123,8 +124,8 @@ impl Engine {
         keys
     }
 
-    /// Returns the keys of the entries in the replicated core that their banks have not decided
-    /// yet.
+    /// Returns the keys of the replicated log entries that still await their bank's decision.
+    /// Excludes the best-effort cache.
     pub fn undecided_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
         let (replica, view, mut keys) = (self.replica(), self.view(shelf), Vec::new());
         for (id, _) in replica.undecided() {
@@ -194,8 +195,8 @@ impl Engine {
         self.name_record(author, shelf)?.display_name.as_deref().map(String::from)
     }
 
-    /// Returns the bank-signed record of an author's name: a name card, or a named grant from an
-    /// earlier release.
+    /// Returns the bank-signed record of an author's name: a name card, or a grant from an earlier
+    /// release that includes the name.
     pub fn name_record(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<Signed<Grant>> {
         match &self.wallet {
             Some(wallet) => wallet.name_record(self.replica(), &self.view(shelf), author),
@@ -203,13 +204,15 @@ impl Engine {
         }
     }
 
-    /// Returns the keys of the sent and received payments that the bank has already decided. The
-    /// wallet retains them until their claim period ends, in case the bank loses them.
+    /// Returns the keys of the sent and received payments whose outcome the bank has already
+    /// decided. The wallet retains them until the deadline for claiming them, in case the bank
+    /// loses them.
     pub fn kept_keys(&self) -> impl Iterator<Item = Key> {
         self.wallet.iter().flat_map(Wallet::kept_keys)
     }
 
-    /// Returns the offer message for an outgoing payment, or `None` once its payee has answered.
+    /// Returns the message that offers an outgoing payment to its payee, or `None` once the payee
+    /// has responded.
     ///
     /// Send it as the first message on a [`crate::LinkKind::Payment`] link, and only after every
     /// write issued so far is durable.

@@ -49,7 +49,8 @@ impl Engine {
         wallet.open_entry(self.relay.replica(), step, &entry).is_some()
     }
 
-    /// Sends this device's name card to `payee`, if a payment to that payee is still open.
+    /// Sends this device's bank-signed name (name card) to `payee`, if a payment to that payee is
+    /// still pending.
     pub(super) fn send_card_if_paying(&self, step: &mut Step<'_>, payee: AuthorId) {
         if self.wallet.as_ref().is_some_and(|wallet| wallet.is_paying(&payee)) {
             self.send_card(step, payee);

@@ -1,9 +1,10 @@
 //! Read access control at a gateway: which records each peer may receive.
 //!
-//! Any peer gets certificates, bulletins, live alerts and the records of its own authenticated key.
-//! A peer can also *follow* (subscribe to) other authors: for a day by submitting one of their
-//! entries or, if it is a customer or a village hub, by naming their keys. A peer's sync scope is
-//! only its own claim, so every outgoing item is checked here.
+//! Any peer gets certificates, bank heartbeats (bulletins), unexpired freezes and double-spend
+//! proofs, and the records of its own authenticated key. A peer can also *follow* (subscribe to)
+//! other authors: for a day by submitting one of their entries or, if it is a customer or a village
+//! hub, by naming their keys. The range of authors that a peer asks to sync is not trusted, so
+//! every outgoing item is checked here.
 
 use super::{Link, Links};
 use crate::control::{FullSync, LinkRole, MeshStatus};
@@ -27,14 +28,16 @@ use hundi_ledger::sync::Filter;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Follow {
     Grants,
-    /// Grants, and future checkpoints.
+    /// Subscribed to the author's grants and future checkpoints (signed payment outcomes).
     Outcomes,
-    /// Like `Outcomes`, but the current checkpoint has already been sent.
+    /// Like `Outcomes`, but the author's current checkpoint (signed payment outcomes) has already
+    /// been sent.
     Answered,
 }
 
 impl Link {
-    /// Returns whether the peer may read all records, as a listed peer or an authenticated gateway.
+    /// Returns whether the peer may read all records, because it is listed in the configuration or
+    /// is an authenticated gateway.
     pub(super) fn is_trusted(&self) -> bool {
         matches!(self.role, Some(LinkRole::Listed | LinkRole::Gateway(_)))
     }
@@ -153,13 +156,14 @@ impl Links {
         Ok(before)
     }
 
-    /// Returns the bank, if this node is a filtering gateway.
+    /// Returns this node's bank, if the node is a gateway that filters what its peers receive.
     pub(crate) fn gateway_bank(&self) -> Option<BankNumber> {
         self.gateway.map(|(bank, _)| bank)
     }
 
     /// Ends a link's subscriptions to authors whose entries it has not submitted for a day.
-    /// Otherwise a permanently connected hub would keep every visitor in its village.
+    /// Otherwise a permanently connected village hub would receive the records of every past
+    /// visitor forever.
     pub(super) fn expire_follows(&mut self, now: u32, id: LinkId) {
         let Some(link) = self.links.get_mut(&id) else { return };
         let expired = link.submitted_at.extract_if(.., |_, at| at.abs_diff(now) > FOLLOWED_S);
@@ -169,7 +173,7 @@ impl Links {
     }
 
     /// Replies to a peer that submitted a valid entry with the author's newer grants and, if the
-    /// entry is decided, the author's checkpoint.
+    /// bank has processed the entry, the author's checkpoint (signed payment outcomes).
     pub(crate) fn answer_submitted_entry(
         &mut self,
         step: &mut Step<'_>,
@@ -252,8 +256,8 @@ impl Links {
 }
 
 /// Returns whether submitting an entry entitles a peer to its author's payment outcomes. An
-/// enrolment grant never expires, so an entry under it must also be undecided, recent, or still
-/// listed in the checkpoint.
+/// enrolment grant never expires, so an entry under it must also be pending at the bank, recent, or
+/// still listed in the bank's checkpoint.
 pub(crate) fn entitles(
     replica: &Replica,
     known: &Author,
@@ -270,8 +274,8 @@ pub(crate) fn entitles(
         && (header.serial != Serial::ENROLMENT || is_undecided || is_recent || is_named())
 }
 
-/// Returns the keys of an author's unexpired grants with a serial above `held`, or all of them if
-/// `held` is `None`.
+/// Returns the keys of an author's unexpired grants with a serial number above `held`, or all of
+/// them if `held` is `None`.
 pub(crate) fn newer_grants(replica: &Replica, known: &Author, held: Option<Serial>) -> Vec<Key> {
     let grants = known.grants().filter(|grant| {
         Some(grant.serial) > held && replica.bank_time(grant.author.bank) <= grant.expiry

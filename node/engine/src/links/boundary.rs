@@ -1,9 +1,10 @@
-//! The village boundary: which records a node exchanges with a neighbour.
+//! Rules for which records a node exchanges with a neighbour, by village (a named group of nearby
+//! nodes).
 //!
 //! Nodes of the same village sync the records of its members. Nodes of different villages exchange
-//! only alerts and the undecided payments that they signed or received, whose authors thereby join
-//! the other village. Two nodes without a village, or any node and an earlier release, sync
-//! everything.
+//! only freezes, double-spend proofs and the pending payments that they signed or received, whose
+//! authors thereby join the other village. Two nodes without a village, or any node and an earlier
+//! release, sync everything.
 //!
 //! A responder that needs the initiator's village ignores the session's opening message and sends
 //! its own village id. The initiator replies with its id and opens the session again.
@@ -27,10 +28,10 @@ use hundi_ledger::sync::{CACHE_OFFERS_MAX, Terms, VillageHint};
 /// The village id of nodes without a village.
 pub(super) const UNASSIGNED: [u8; 8] = [0; 8];
 
-/// How a peer's village relates to this node's.
+/// How a peer's village (local replication group) relates to this node's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// The village boundary does not apply to this link.
+    /// Village membership does not restrict what this link exchanges.
     Open,
     /// The peer has not announced its village yet.
     Unknown,
@@ -38,7 +39,7 @@ pub(super) enum Relation {
     Foreign,
 }
 
-/// The village state of one link.
+/// The state of the exchange of village (local replication group) ids on one link.
 #[derive(Debug, Default)]
 pub(super) struct PeerVillage {
     /// Whether the peer's release supports [`Message::Village`].
@@ -46,7 +47,8 @@ pub(super) struct PeerVillage {
     id: Option<[u8; 8]>,
     /// Whether this node's current village id has been sent to the peer.
     is_announced: bool,
-    /// Records of guest authors that were sent since the last sync session ended.
+    /// Records sent since the last sync session ended, for authors that sessions omit because they
+    /// have no spending grant or pending entry.
     sent: BTreeSet<Key>,
 }
 
@@ -55,8 +57,8 @@ impl Links {
         self.village != UNASSIGNED
     }
 
-    /// Returns whether this node uses gossip. Gateways and village nodes do not, because gossip
-    /// would bypass their filters.
+    /// Returns whether this node uses gossip. Gateways and nodes in a village (a local replication
+    /// group) do not, because gossip would bypass their record filters.
     pub(crate) fn gossips(&self) -> bool {
         !self.filters() && !self.has_village()
     }
@@ -85,7 +87,8 @@ impl Links {
         }
     }
 
-    /// Moves this node to a village, and restarts the sync sessions that this affects.
+    /// Moves this node to a village (a local replication group), and restarts the affected sync
+    /// sessions.
     pub(crate) fn set_village(&mut self, step: &mut Step<'_>, village: Option<[u8; 8]>) {
         let village = village.filter(|_| !self.is_earlier_release).unwrap_or(UNASSIGNED);
         if core::mem::replace(&mut self.village, village) == village {
@@ -109,8 +112,8 @@ impl Links {
         }
     }
 
-    /// Requests the peer's village if the sync session depends on it. Returns whether the opening
-    /// message must be ignored.
+    /// Asks the peer for its village (replication group) id if the sync session depends on it.
+    /// Returns whether the session's opening message must be ignored.
     pub(super) fn defers_opening(
         &mut self,
         step: &mut Step<'_>,
@@ -142,7 +145,8 @@ impl Links {
         let applies = self.links.get(&id).is_some_and(|link| self.has_boundary(link));
         let Some(link) = self.links.get_mut(&id).filter(|_| applies) else { return false };
         link.end_session();
-        // Charge the peer for the restart, because opening a session scans the whole core.
+        // Charge the restart to the peer's rate limit, because opening a sync session scans all
+        // replicated records.
         link.scan_budget.spend(replica.core_len() as u64);
         (link.village.is_supported, link.village.id) = (true, Some(village));
         self.announce_village(step, id);
@@ -159,7 +163,8 @@ impl Links {
         }
     }
 
-    /// Returns whether the village boundary allows a new item to be pushed on a link.
+    /// Returns whether a new item may be pushed on a link, given whether the peer is in the same
+    /// village (local replication group).
     pub(super) fn may_cross(
         &self,
         replica: &Replica,
@@ -177,8 +182,8 @@ impl Links {
         }
     }
 
-    /// Selects what a sync session offers to another village: this device's undecided payments with
-    /// their receipts, and the peer's own records.
+    /// Selects what a sync session offers to a node of another village (replication group): this
+    /// device's pending payments with their receipts, and the peer's own records.
     pub(super) fn choose_for_foreign(
         &mut self,
         step: &mut Step<'_>,
@@ -194,8 +199,8 @@ impl Links {
         if undecided.next().is_some() {
             step.limit_reached(Cap::ForeignPayers);
         }
-        // Offering a guest's records would fetch its grants, and make every passer-by a village
-        // member.
+        // Offer the peer's records only if it is already a member of this village. Otherwise its
+        // grants would be fetched, and every passer-by would become a member.
         let peer = link.proven.filter(|peer| replica.is_member(peer));
         let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();
         let cached =
@@ -218,8 +223,8 @@ impl Links {
         let (is_foreign, has_village) = (self.is_foreign(id), self.has_village());
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.village.sent.clear();
-        // A visitor is not recorded as a neighbour, because fetching its grants would keep it in
-        // the village.
+        // Do not record a peer from another village as a neighbour, because fetching its grants
+        // would keep its records replicated here.
         if let Some(peer) = link.proven.filter(|_| has_village && !is_foreign && !link.is_box()) {
             self.neighbours.record_contact(now, peer);
         }
@@ -228,8 +233,8 @@ impl Links {
         unchanged.map(|(author, _)| replica.range_of(Some(author))).collect()
     }
 
-    /// Sends the enrolment grant needed to verify a receipt, if sync sessions on this link do not
-    /// cover its signer.
+    /// Sends the grant that certifies a receipt's signer, if sync sessions on this link do not
+    /// cover that signer.
     pub(super) fn introduce_signer(
         &mut self,
         step: &mut Step<'_>,
@@ -247,8 +252,9 @@ impl Links {
         }
     }
 
-    /// Replies to an entry by a guest author with the checkpoint and proof that decide it.
-    /// Otherwise the sender would keep the author as a village member while this node does not.
+    /// Replies to an entry whose author is inactive here (no spending grant or pending entry) with
+    /// the bank checkpoint and double-spend proof that resolve it. Otherwise the sender would keep
+    /// replicating the author while this node does not.
     pub(crate) fn answer_guest_entry(
         &mut self,
         step: &mut Step<'_>,

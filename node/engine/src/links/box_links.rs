@@ -1,5 +1,5 @@
-//! Links between web wallets and a village hub (box). The wallet opens the link, and only these
-//! links carry mailbox messages and courier parcels.
+//! Links between web wallets and a village hub (box). The wallet opens the link. Only these links
+//! carry mailbox messages, and the bundles of payments that a wallet takes to the bank.
 
 use super::{Link, Links};
 use crate::input::{LinkId, LinkKind};
@@ -52,8 +52,9 @@ impl Links {
         self.links.get(&id).is_some_and(|link| link.in_sync.is_some())
     }
 
-    /// Returns the links to hubs that may learn this device's payees: those that have finished a
-    /// sync session and proved a key, which the driver has seen.
+    /// Returns the links to village hubs that may learn this device's payees: those that have
+    /// finished a sync session and authenticated with a key, which the driver has had a chance to
+    /// check.
     pub(crate) fn boxes(&self) -> Vec<LinkId> {
         let is_known =
             |link: &Link| link.is_box() && link.proven.is_some() && link.in_sync.is_some();
@@ -97,8 +98,8 @@ impl Links {
         }
     }
 
-    /// Returns whether a web wallet may have a courier parcel now, and if so starts its cooldown.
-    /// Its key must be certified and not blocked.
+    /// Returns whether a web wallet may now be given a bundle of payments to carry to the bank, and
+    /// if so starts its cooldown. Its key must be certified and not blocked.
     pub(crate) fn allow_parcel(&mut self, now_ms: u64, replica: &Replica, id: LinkId) -> bool {
         let is_vouched = self.honest_peer(replica, id).is_some();
         let Some(link) = self.links.get_mut(&id).filter(|_| is_vouched) else { return false };

@@ -27,7 +27,7 @@ pub(crate) struct Usage {
     bytes: u32,
 }
 
-/// Upload state of an author with undecided entries.
+/// Upload state of an author whose entries await the bank's decision.
 #[derive(Clone, Copy, Debug)]
 struct Pending {
     /// When this device first considered the author for upload, in Unix seconds.
@@ -37,8 +37,8 @@ struct Pending {
 }
 
 impl Pending {
-    /// Returns whether to offer the author again: its state has changed, or the exponential backoff
-    /// has elapsed.
+    /// Returns whether to offer the author's entries to the bank again: their state has changed, or
+    /// the exponential backoff has elapsed.
     fn is_due(&self, state: &Hash, now: u32) -> bool {
         self.offered.is_none_or(|(offered, at)| {
             let pause = at.abs_diff(self.since).clamp(CARRY_RETRY_S.0, CARRY_RETRY_S.1);
@@ -55,7 +55,8 @@ pub(crate) struct Carrier {
     /// Bytes spent on each author on the day of `usage`.
     spent: BTreeMap<AuthorId, u32>,
     pending: BTreeMap<AuthorId, Pending>,
-    /// Other people's cached items that were already offered to the bank.
+    /// Other people's receipts and entries from the best-effort cache that were already offered to
+    /// the bank.
     pub(super) reported: BTreeSet<Key>,
 }
 
@@ -97,8 +98,9 @@ impl Carrier {
         self.budget.map_or(u32::MAX, |budget| budget.saturating_sub(self.used(now)))
     }
 
-    /// Returns how many of other people's cached items to offer. Most are receipts of long-settled
-    /// payments, so they may use only the first half of the budget.
+    /// Returns how many of other people's items from the best-effort cache to offer to the bank.
+    /// Most are receipts of long-settled payments, so they may use only the first half of the data
+    /// budget.
     pub(super) fn cached_items_max(&self, now: u32) -> usize {
         let room = self.remaining_bytes(now).saturating_sub(self.budget.unwrap_or(0) / 2);
         (room / RECEIPT_ESTIMATE_BYTES) as usize
@@ -170,8 +172,9 @@ impl Carrier {
         demands.min()
     }
 
-    /// Selects up to `count` of the `undecided` authors to offer to the bank, and returns them with
-    /// their state hashes. `is_on_link` says whether this link has already offered a state.
+    /// Selects up to `count` of the `undecided` authors, whose entries await the bank's decision,
+    /// to offer to the bank. Returns them with their state hashes. `is_on_link` says whether this
+    /// link has already offered a state.
     pub(super) fn choose(
         &mut self,
         step: &mut Step<'_>,

@@ -23,7 +23,7 @@ struct EvictionCandidate {
     author: Option<AuthorId>,
     /// Whether this node opened the link, or it is a payment link.
     chosen: bool,
-    /// The activity clock's value when the link opened or last delivered a new item.
+    /// The logical clock's value when the link opened or last delivered a new item.
     useful: u64,
 }
 
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn least_recently_useful_stranger_is_evicted() {
+    fn least_recently_useful_uncertified_peer_is_evicted() {
         let strangers = [candidate(1, None, false, 50), candidate(2, None, false, 20)];
         let chosen = candidate(3, None, true, 1);
         let certified = (4..9).map(|link| candidate(link, Some(link as u8), false, 5));
@@ -92,14 +92,14 @@ mod tests {
     }
 
     #[test]
-    fn certified_key_protects_only_one_link() {
+    fn certified_key_protects_only_one_link_from_eviction() {
         let links = [candidate(1, Some(1), false, 5), candidate(2, Some(1), false, 9)];
         let other = candidate(3, Some(2), false, 1);
         assert_eq!(least_useful([&links[..], &[other]].concat()), Some(LinkId(1)));
     }
 
     #[test]
-    fn protected_links_leave_room_for_new_peers() {
+    fn eviction_protection_leaves_room_for_new_peers() {
         let key = |link: u64| Some(link as u8).filter(|_| link < 250);
         let all = (0..LINKS_MAX as u64).map(|link| candidate(link, key(link), true, 1_000 - link));
         let gone = least_useful(all.collect());

@@ -1,10 +1,11 @@
 //! Fan-out limiting for gateways with many connected phones.
 //!
-//! The phones that most recently connected or delivered new items are in the *front* set and are
-//! served like any link. The rest (the *crowd*) stay connected and continue their sessions, but are
-//! pushed only items that concern them. Their bank notifies them of incoming payments. A phone that
-//! syncs only its own records needs nothing else, and joins the crowd after its first session. The
-//! cost of a payment is therefore independent of the number of phones.
+//! The phones that most recently connected or delivered new items are *fully served*, like any link
+//! (`front`). The rest are *background* links (`crowd`): they stay connected and continue their
+//! sync sessions, but are pushed only items that concern them. Their bank notifies them of incoming
+//! payments. A phone that syncs only its own records needs nothing else, and moves to the
+//! background after its first session. The cost of a payment is therefore independent of the number
+//! of phones.
 
 use super::{Link, Links};
 use crate::input::{LinkId, LinkKind};
@@ -18,15 +19,17 @@ use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
 
-/// All open links, split into the fully served front set and the crowd.
+/// All open links, split into fully served links (`front`) and background links (`crowd`), which
+/// are pushed only the items that concern them.
 #[derive(Default)]
 pub(super) struct LinkTable {
-    /// The fully served links. Only a gateway has any others.
+    /// The links that are pushed every new item. Only a gateway has any others.
     pub(super) front: BTreeMap<LinkId, Link>,
     crowd: BTreeMap<LinkId, Link>,
-    /// Index of the crowd's links by authenticated key.
+    /// Index of the background links (`crowd`) by authenticated key.
     keys: BTreeSet<(AuthorId, LinkId)>,
-    /// Crowd links to evict first: those without a certified key, or whose key has a newer link.
+    /// Background links to evict first: those without a bank-certified key, or whose key has a
+    /// newer link.
     strangers: BTreeSet<LinkId>,
     /// Index of links by the authors that they subscribe to.
     pub(super) followers: BTreeSet<(AuthorId, LinkId)>,
@@ -71,7 +74,8 @@ impl LinkTable {
         front.map(|(id, _)| *id).chain(self.crowd_links(author)).collect()
     }
 
-    /// Returns the crowd links to which a new item must be pushed.
+    /// Returns the background links that a new item concerns, and to which it must therefore be
+    /// pushed.
     pub(super) fn concerned(&self, key: &Key) -> Vec<LinkId> {
         match key {
             Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => {
@@ -87,8 +91,8 @@ impl LinkTable {
         }
     }
 
-    /// Returns all front links, and the `count` crowd links that most recently connected or
-    /// delivered a new item.
+    /// Returns all fully served links, and the `count` background links that most recently
+    /// connected or delivered a new item.
     pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
         let mut crowd: Vec<_> =
             self.crowd.iter().map(|(id, link)| (Reverse(link.last_useful), *id)).collect();
@@ -111,8 +115,8 @@ fn links_of(
 }
 
 impl Links {
-    /// Demotes the least recently useful phone to the crowd, evicting a crowd link if necessary.
-    /// Returns false if no phone can be demoted.
+    /// Moves the least recently useful phone to the background links, which get fewer pushes, and
+    /// evicts one of those if necessary. Returns false if no phone can be moved.
     pub(super) fn demote_least_useful(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
         let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
         let last = phones.min_by_key(|(_, link)| link.last_useful).map(|(id, _)| *id);
@@ -129,7 +133,8 @@ impl Links {
             && self.honest_peer(replica, id).is_some()
     }
 
-    /// Demotes a phone that syncs only its own records, if the crowd has room.
+    /// Moves a phone that syncs only its own records to the background links, which get fewer
+    /// pushes, if there is room.
     pub(super) fn demote_if_passive(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
         if self.links.front.contains_key(&id)
             && self.links.crowd.len() < self.crowd_max
@@ -155,14 +160,14 @@ impl Links {
         true
     }
 
-    /// Closes crowd links until the crowd is within its limits.
+    /// Closes background links until their number is within the limits.
     fn trim_crowd(&mut self, step: &mut Step<'_>, replica: &Replica) {
         while self.links.crowd.len() > self.crowd_max
             || self.links.strangers.len() > CROWD_STRANGERS_MAX
         {
             let stranger = self.links.strangers.pop_first();
-            // The peer may have been certified since its demotion, or its duplicate link may have
-            // closed.
+            // The peer may have been certified since it was marked for eviction, or its duplicate
+            // link may have closed.
             let is_only = |author| self.links.crowd_links(author).nth(1).is_none();
             if stranger.is_some_and(|id| self.honest_peer(replica, id).is_some_and(is_only)) {
                 continue;
@@ -176,8 +181,8 @@ impl Links {
         }
     }
 
-    /// Reinserts a removed link into the front set. If that overflows, the least recently useful
-    /// phone is demoted.
+    /// Reinserts a removed link among the fully served links. If there are then too many, the least
+    /// recently useful phone moves to the background links.
     pub(super) fn promote(
         &mut self,
         step: &mut Step<'_>,

@@ -22,7 +22,8 @@ use hundi_ledger::sign;
 
 impl Links {
     pub(crate) fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
-        // Wait for the first sync session, which gives the peer the certificate.
+        // Wait for the first sync session, which gives the peer the certificate of this gateway's
+        // settlement key.
         let is_due = |link: &Link| {
             link.peer.is_some_and(|peer| peer.is_gateway)
                 && link.kind != LinkKind::Bank

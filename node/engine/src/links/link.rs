@@ -19,7 +19,7 @@ pub(crate) struct Link {
     pub(super) handshake_hash: [u8; 32],
     pub(super) initiator: bool,
     pub(super) kind: LinkKind,
-    /// The activity clock's value when this link opened or last delivered a new item.
+    /// The logical clock's value when this link opened or last delivered a new item, for eviction.
     pub(super) last_useful: u64,
     pub(super) session: Option<Session>,
     /// Whether the current sync session has transferred any item.
@@ -29,11 +29,11 @@ pub(crate) struct Link {
     /// Consecutive sync sessions that transferred nothing, for backoff.
     pub(super) idle_sessions: u32,
     pub(super) in_sync: Option<bool>,
-    /// The core's fingerprint when the last session ended in sync.
+    /// The fingerprint of the replicated records when the last session ended in sync.
     pub(super) synced_value: Option<[u8; 8]>,
     pub(super) scan_budget: ComparisonBudget,
-    /// Cached items already offered on this link. The running session owns the set while there is
-    /// one.
+    /// Items from the best-effort cache already offered on this link. The running sync session owns
+    /// the set while there is one.
     pub(super) offered: BTreeSet<Key>,
     /// This device's own items already pushed on this link.
     pub(super) pushed: BTreeSet<Key>,
@@ -41,32 +41,35 @@ pub(crate) struct Link {
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: UncertifiedPeerBudget,
     pub(super) notifications: NotificationProgress,
-    /// When the last courier parcel was sent on this link, in Unix milliseconds.
+    /// When this link was last sent a bundle of payments to carry to the bank, in Unix
+    /// milliseconds.
     pub(super) parcel_ms: Option<u64>,
     pub(super) role: Option<LinkRole>,
     /// The capabilities that the peer announced in its last session.
     pub(super) peer: Option<PeerTraits>,
-    /// The version of the alert set when the last sync session ended.
+    /// The version of this node's set of freezes and double-spend proofs when the last sync session
+    /// ended.
     pub(super) alerts_sent: Option<u64>,
     /// Whether the peer is a gateway of an earlier release that can send its freezes only in a full
     /// sync.
     pub(super) needs_whole_core: bool,
     pub(super) carrying: UploadState,
     pub(super) follows: BTreeMap<AuthorId, Follow>,
-    /// The subscriptions that stem only from a submitted entry, with the time of the last
-    /// submission.
+    /// The subscriptions that exist only because the peer submitted one of the author's entries,
+    /// with the time of the last submission.
     pub(super) submitted_at: BTreeMap<AuthorId, u32>,
     pub(super) village: PeerVillage,
     /// Grant subscriptions that are queued until the peer is authorised.
     pub(super) watches: Vec<Watched>,
     /// Whether this gateway has sent the proof of its settlement key on this link.
     pub(super) is_gateway_proved: bool,
-    /// The time of the bank restore that was announced on this link, in Unix seconds.
+    /// When the bank was restored from a backup, as announced on this link, in Unix seconds.
     pub(super) restored_at: Option<u32>,
     pub(super) session_began_ms: u64,
     /// Items received in sync sessions since `session_began_ms`.
     pub(super) backlog_items: u64,
-    /// The earliest time for the next session with a filtered earlier release.
+    /// The earliest time for the next sync session, in Unix milliseconds, if the peer runs an
+    /// earlier release and is sent only its own records.
     pub(super) paused_until_ms: u64,
 }
 
@@ -114,7 +117,8 @@ impl Link {
         }
     }
 
-    /// Ends the running sync session, if any, and keeps its set of offered cache items.
+    /// Ends the running sync session, if any, and remembers which items from the best-effort cache
+    /// it offered.
     pub(super) fn end_session(&mut self) {
         if let Some(session) = self.session.take() {
             self.scan_budget.spend(session.looks());

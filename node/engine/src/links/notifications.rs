@@ -1,8 +1,8 @@
 //! Delivery of settlement notifications to a payee.
 //!
 //! Items are sent between sync sessions, because during a session a peer examines only a few
-//! entries that relays do not carry. Delivery is confirmed once the peer answers a turn that was
-//! sent after them.
+//! entries that are no longer replicated. Delivery is confirmed once the peer replies to a sync
+//! message that was sent after them.
 
 use super::Links;
 use crate::input::{LinkId, LinkKind};
@@ -18,9 +18,11 @@ use hundi_ledger::sync::{Out, TAG_ITEM};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct NotificationProgress {
     sent: u64,
-    /// Batches sent before this side's latest turn in the running sync session.
+    /// Number of notification batches sent before this side's latest message in the running sync
+    /// session.
     before_turn: u64,
-    /// Batches sent before a turn that the peer has answered, and thus confirmed.
+    /// Number of notification batches confirmed, because the peer has replied to a sync message
+    /// sent after them.
     pub(super) answered: u64,
 }
 
@@ -29,13 +31,14 @@ impl NotificationProgress {
         self.answered < self.sent
     }
 
-    /// Resets the turn counter for a new sync session.
+    /// Resets the count of notification batches that the next reply confirms, for a new sync
+    /// session.
     pub(super) fn start_session(&mut self) {
         self.before_turn = self.answered;
     }
 
-    /// Handles a session message from the peer. Any message but an item answers a turn, which
-    /// confirms the batches sent before that turn.
+    /// Handles a sync session message from the peer. Any message but an item is a reply to this
+    /// side's last message, and so confirms the notification batches sent before that.
     pub(super) fn handle_message(&mut self, message: &[u8]) {
         if message.first() != Some(&TAG_ITEM) {
             self.answered = self.before_turn;

@@ -25,7 +25,7 @@ pub struct Peer {
 }
 
 impl Links {
-    /// Returns all peers: the fully served links by id, then the crowd.
+    /// Returns all peers: the fully served links by id, then a gateway's background links.
     pub(crate) fn peers(&self, replica: &Replica) -> Vec<Peer> {
         self.links.all().map(|(id, link)| self.describe(replica, *id, link)).collect()
     }

@@ -97,9 +97,9 @@ impl Links {
         step.send(id, Payload::Item(key));
     }
 
-    /// Pushes this device's own items that sync sessions may omit, because they are not in the
-    /// replicated core. Each is pushed once per link until its author's records change. Returns
-    /// whether there were any.
+    /// Pushes this device's own items that sync sessions may omit, because they are not among the
+    /// records that peers reconcile. Each is pushed once per link until its author's records
+    /// change. Returns whether there were any.
     pub(crate) fn push(
         &mut self,
         step: &mut Step<'_>,
@@ -111,8 +111,8 @@ impl Links {
             return false;
         }
         let carried = |key: &Key| match key {
-            // A peer verifies only a few non-core entries per session, so even a cached payment to
-            // this device may be skipped.
+            // Per sync session, a peer verifies only a few entries outside the reconciled set, so
+            // even a cached payment to this device may be skipped.
             Key::Entry(author, id) => {
                 let known = replica.author(author, step).filter(|it| it.proof().is_none());
                 known.is_some_and(|it| it.carried().iter().any(|claim| claim.id == *id))
@@ -130,7 +130,7 @@ impl Links {
     }
 
     /// Allows an author's items to be pushed again, because new bank records can change which of
-    /// them the core accepts.
+    /// them peers accept for replication.
     pub(crate) fn reset_pushed(&mut self, author: &AuthorId) {
         for link in self.links.front.values_mut() {
             link.pushed.retain(|key| key.author() != Some(*author));
@@ -138,7 +138,8 @@ impl Links {
     }
 }
 
-/// Returns the grant to send ahead of a freeze or proof, for a peer that may not know its author.
+/// Returns the grant to send ahead of a freeze or double-spend proof, for a peer that may not know
+/// its author.
 pub(crate) fn alert_grant(replica: &Replica, key: &Key) -> Option<Key> {
     match key {
         Key::Freeze(author) | Key::Proof(author) => replica.alert(author).next(),

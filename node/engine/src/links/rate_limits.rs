@@ -23,8 +23,8 @@ impl ComparisonBudget {
         self.spent = self.spent.saturating_add(scanned);
     }
 
-    /// Returns the remaining budget in authors, given an allowance of `scans` full scans per minute
-    /// and a core of `core` authors.
+    /// Returns how many more authors the peer may make this node scan, given an allowance of
+    /// `scans` full scans per minute and `core` replicated authors.
     pub(crate) fn left(&mut self, now_ms: u64, scans: u64, core: u64) -> u64 {
         let per_minute = scans.saturating_mul(core.max(SCAN_AUTHORS_MIN));
         let earned = now_ms.saturating_sub(self.since_ms).saturating_mul(per_minute) / 60_000;

@@ -49,7 +49,8 @@ impl Links {
         let (terms, is_filtered) = (self.terms(replica, id), self.is_filtered(replica, id));
         let is_carrying = self.is_scoped_to_self(id) || self.is_foreign(id);
         let is_gossiped = self.links.get(&id).is_some_and(|link| self.is_gossiped(link));
-        // A filtered peer compares only the alerts and its own records, so its scan cost is lower.
+        // A peer with restricted access compares only freezes, double-spend proofs and its own
+        // records, so its scan cost is lower.
         let core = if is_filtered { replica.alerts_len() } else { replica.core_len() };
         let (core, value) = (core as u64, core_fingerprint(replica));
         let is_in_front = self.links.front.contains_key(&id);
@@ -72,13 +73,13 @@ impl Links {
             self.schedule(step, id); // The peer's scan budget is exhausted.
             return Vec::new();
         }
-        // Do not offer the cache to phones if it is large: a hub holds a whole village's receipts,
-        // and a large bank more than a phone can process.
+        // Do not offer the best-effort cache to phones if it is large: a hub holds a whole
+        // village's receipts, and a large bank more than a phone can process.
         let is_much = !is_in_front || replica.cached_len() > CACHE_OFFERED_MAX;
         let offers = !(link.is_web_wallet() || link.kind == LinkKind::Bank && is_much);
         link.offered.retain(|key| offers && replica.is_cached(key));
-        // Equal cores do not imply equal caches, so force a full session if any cached item has not
-        // been offered on this link.
+        // Equal fingerprints do not cover the best-effort cache, so force a full session if any
+        // cached item has not been offered on this link.
         let force = force
             || offers && !is_carrying && !is_filtered && link.offered.len() < replica.cached_len();
         let force = force || link.notifications.is_unanswered();
@@ -121,7 +122,8 @@ impl Links {
         self.apply_boundary(replica, link, &mut terms);
         terms.filter = self.session_filter(replica, id);
         terms.is_gateway = self.filters();
-        // Two unscoped devices stop announcing their capabilities once they know each other's.
+        // Two devices that replicate all authors stop announcing their capabilities once they know
+        // each other's.
         terms.announces =
             self.filters() || link.peer.is_none_or(|peer| peer.is_scoped || peer.is_gateway);
         terms.has_sent_alerts = link.alerts_sent == Some(replica.alerts_version());
@@ -129,7 +131,7 @@ impl Links {
     }
 
     /// Returns whether the session that has just ended in sync leaves this node with all of the
-    /// peer's alerts.
+    /// peer's freezes and double-spend proofs.
     pub(crate) fn has_all_alerts(&self, replica: &Replica, id: LinkId) -> bool {
         let session = self.links.get(&id).and_then(|link| link.session.as_ref());
         session.is_some_and(|session| session.has_all_alerts(replica))
@@ -261,13 +263,13 @@ impl Links {
         self.links.front.values().filter(|link| link.opens_sessions()).map(Link::due_ms).min()
     }
 
-    /// Aborts the sync sessions of all fully served links.
+    /// Aborts the running sync sessions, except on a gateway's background links.
     pub(crate) fn end_sessions(&mut self) {
         self.links.front.values_mut().for_each(Link::end_session);
     }
 }
 
-/// Returns a short fingerprint of the replicated core, to detect changes.
+/// Returns a short fingerprint of the replicated records, to detect changes.
 fn core_fingerprint(replica: &Replica) -> [u8; 8] {
     replica.fingerprint(&[0; 32])
 }

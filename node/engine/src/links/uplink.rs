@@ -1,6 +1,6 @@
 //! A device's side of a link to a gateway. Sync sessions reconcile only the device's own records.
-//! The device also uploads other authors' undecided entries and subscribes to its neighbours'
-//! grants, and then relays the gateway's responses to nearby peers.
+//! The device also uploads other authors' pending entries and subscribes to its neighbours' grants,
+//! and then relays the gateway's responses to nearby peers.
 
 use super::boundary::UNASSIGNED;
 use super::data_budget::payers;
@@ -29,11 +29,12 @@ const WATCHED_BYTES: u32 = 37;
 /// Upload and grant subscription state of one link to a gateway.
 #[derive(Debug, Default)]
 pub(super) struct UploadState {
-    /// The authors that the running sync session offers, once selected.
+    /// The authors whose entries the running sync session offers, once selected.
     pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
-    /// The state hash with which each undecided author was last offered, and when.
+    /// For each author with pending entries, the state hash that was last offered to the gateway,
+    /// and when.
     offered: BTreeMap<AuthorId, (Hash, u32)>,
-    /// Receipt signers whose enrolment grant has been sent.
+    /// Signers of receipts whose key-certifying (enrolment) grant has been sent to the gateway.
     introduced: BTreeSet<AuthorId>,
     watched: BTreeSet<AuthorId>,
 }
@@ -85,8 +86,8 @@ impl Links {
         (link.session.is_none() && link.in_sync.is_some()).then_some(link.last_received_ms)
     }
 
-    /// Returns whether a sync session with a gateway or another village still needs its offers
-    /// selected.
+    /// Returns whether the records to offer are still to be selected, for a sync session with a
+    /// gateway or a node of another village (replication group).
     pub(crate) fn needs_offers(&self, id: LinkId) -> bool {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
         link.session.as_ref().is_some_and(|session| {
@@ -95,8 +96,8 @@ impl Links {
         })
     }
 
-    /// Selects the entries and cached items that a sync session offers to a gateway or another
-    /// village.
+    /// Selects the log entries and best-effort cache items that a sync session offers to a gateway
+    /// or a node of another village (replication group).
     pub(crate) fn select_offers(
         &mut self,
         step: &mut Step<'_>,
@@ -226,7 +227,7 @@ impl Links {
             let is_new =
                 |it: &AuthorId| !link.carrying.watched.contains(it) && Some(*it) != self.own;
             // Any peer can claim to be a gateway, so reveal this device's contacts only on a link
-            // with a role.
+            // with a driver-assigned role.
             let met = neighbours.keys().copied().chain(villagers.clone());
             let met = met.filter(|it| link.role.is_some() && is_new(it));
             let wanted: Vec<_> = met.chain(known.copied().filter(is_new).take(room)).collect();

@@ -1,5 +1,5 @@
-//! Payers' name cards, stored at a village hub alongside their payments. Each is encrypted for its
-//! payee.
+//! Payers' bank-signed names (name cards), stored at a village hub alongside their payments. Each
+//! is encrypted for its payee.
 
 use crate::error::LoadError;
 use crate::step::{Step, take_rows};

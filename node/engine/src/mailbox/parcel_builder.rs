@@ -1,5 +1,5 @@
-//! Packing of courier parcels for the bank. An item goes into every parcel until its outcome comes
-//! back.
+//! Builds parcels: bundles of pending items that a phone (the courier) carries from an offline
+//! village hub to the bank. An item goes into every parcel until its outcome comes back.
 
 use super::{Mailbox, MailboxContext};
 use crate::input::LinkId;
@@ -15,7 +15,7 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Shelf};
 
-/// A courier parcel under construction.
+/// A partly built bundle of items (parcel) for a phone to carry to the bank.
 #[derive(Default)]
 struct ParcelBuilder {
     parcel: Parcel,
@@ -43,8 +43,8 @@ impl ParcelBuilder {
 }
 
 impl Mailbox {
-    /// Sends a courier the parcel that it requested. An uncertified, blocked or rate-limited
-    /// courier gets an empty one.
+    /// Sends a phone the bundle of items that it asked to carry to the bank. An uncertified,
+    /// blocked or rate-limited phone gets an empty one.
     pub(crate) fn send_parcel(
         &self,
         context: &mut MailboxContext<'_, '_>,
@@ -62,8 +62,8 @@ impl Mailbox {
         }
     }
 
-    /// Builds a parcel. The village's own payers go first, because a hub that has synced with a
-    /// gateway may hold a whole bank's payments.
+    /// Builds the bundle of items for a phone to carry to the bank. Local payers go first, because
+    /// a hub that has synced with a gateway may hold a whole bank's payments.
     fn pack(&self, context: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
         let (replica, shelf) = (context.replica, &*context.step);
         let devices: BTreeSet<AuthorId> = context.links.neighbours().collect();
@@ -75,8 +75,8 @@ impl Mailbox {
             let Some(author) = replica.author(id, shelf) else { continue };
             let before = packing.parcel.items.len();
             self.pack_payer(&mut packing, id, author, shelf);
-            // The bank responds only about authors in the parcel, so add the enrolment grant of an
-            // idle user who is due a new limit.
+            // The bank responds only about authors in the bundle, so add the enrolment grant of an
+            // idle user who is due a new offline limit.
             let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < context.now();
             let newest = author.grants().next_back();
             let waits =
@@ -110,8 +110,8 @@ impl Mailbox {
         packing
     }
 
-    /// Adds a payer's undecided entries and their receipts, and a double-spend proof if the bank
-    /// has not frozen the payer yet.
+    /// Adds a payer's pending entries and their receipts, and a double-spend proof if the bank has
+    /// not frozen the payer yet.
     fn pack_payer(
         &self,
         packing: &mut ParcelBuilder,

@@ -17,7 +17,7 @@ use hundi_ledger::record::entry::SignedHeader;
 
 const PREFIX: &[u8] = b"letter/";
 
-/// The key of a mailbox letter: a payment and its payee.
+/// The key of a mailbox slot: a payment and its payee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub(super) struct Address {
     pub(super) payer: AuthorId,
@@ -27,7 +27,7 @@ pub(super) struct Address {
 }
 
 /// A payment to offer to its payee. The hub keeps its own copy, because relays drop an entry once
-/// the bank has decided it.
+/// the bank has processed it.
 #[derive(Clone, Debug, BorshSerialize, BorshDeserialize)]
 pub(super) struct Payment {
     /// The entry, as an encoded item.
@@ -38,7 +38,7 @@ pub(super) struct Payment {
 /// A mailbox slot, which holds a payment until its payee acknowledges it, and then the receipt.
 #[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
 pub(super) struct Letter {
-    /// When the letter was stored, in Unix seconds.
+    /// When the mailbox slot was filled, in Unix seconds.
     pub(super) since: u32,
     /// The payment, until the payee acknowledges it.
     pub(super) payment: Option<Payment>,
@@ -48,7 +48,7 @@ pub(super) struct Letter {
     pub(super) refuses: Option<u32>,
 }
 
-/// The quota that a letter counts against, so that no user can fill the mailbox for others.
+/// The quota that a mailbox slot counts against, so that no user can fill the mailbox for others.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Quota {
     Payer(AuthorId),
@@ -77,7 +77,7 @@ impl Quota {
 pub(super) struct Letters(BTreeMap<Address, Letter>);
 
 impl Letters {
-    /// Removes the letters' rows from `state` and decodes them.
+    /// Removes the mailbox slots' rows from `state` and decodes them.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
         take_rows(state, PREFIX).map(Self)
     }
@@ -90,7 +90,7 @@ impl Letters {
         self.0.iter()
     }
 
-    /// Returns the letters for one payer's payments.
+    /// Returns the mailbox slots for one payer's payments.
     pub(super) fn of_payer(&self, payer: &AuthorId) -> impl Iterator<Item = (&Address, &Letter)> {
         let first = Address { payer: *payer, entry: Hash([0; 32]), payee: None };
         self.0.range(first..).take_while(move |(address, _)| address.payer == first.payer)
@@ -102,8 +102,8 @@ impl Letters {
             .any(|(it, letter)| it.payee == Some(*payee) && letter.payment.is_some())
     }
 
-    /// Stores a letter. If its quota is full, it replaces the quota's oldest decided payment, or is
-    /// dropped if there is none.
+    /// Stores a mailbox slot. If its quota is full, it replaces the quota's oldest payment that the
+    /// bank has processed, or is dropped if there is none.
     pub(super) fn put(
         &mut self,
         context: &mut MailboxContext<'_, '_>,

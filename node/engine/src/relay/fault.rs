@@ -11,7 +11,8 @@ use hundi_ledger::replica::bank::Fault;
 
 const PREFIX: &[u8] = b"fault/";
 
-/// The stored bank faults, identified by the id of the record that was held first.
+/// The stored conflicts between a bank's own signed records, each identified by the id of the
+/// record that was held first.
 pub(crate) struct Faults(BTreeSet<Hash>);
 
 impl Faults {

@@ -62,7 +62,7 @@ impl Relay {
         Some((certificate.key, record.id(), record.signature()))
     }
 
-    /// Returns whether an entry would join the replicated core if its signature is valid.
+    /// Returns whether an entry would be accepted for replication if its signature is valid.
     fn would_admit(&self, author: &AuthorId, claim: &Claim, shelf: &dyn Shelf) -> bool {
         if !self.replica.is_certified(author) {
             return false;

@@ -11,8 +11,8 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::replica::key::{subject_bytes, subject_from_bytes};
 
 const PREFIX: &[u8] = b"author/";
-/// Prefix of other rows that a downgrade must discard. Earlier releases delete them as damaged
-/// summaries, whereas an unknown prefix would stop a wallet from opening.
+/// Key prefix of non-summary rows that must be discarded after a downgrade. Earlier releases delete
+/// them as damaged summaries, whereas an unknown prefix would stop a wallet from opening.
 const DISPOSABLE_PREFIX: &[u8] = b"author/~";
 /// Key of the completion marker, which is stored while every author has a valid summary.
 const MARKER_KEY: &[u8] = b"authors";
@@ -40,7 +40,8 @@ impl Relay {
     }
 }
 
-/// Returns the completion marker's value: the summary format version and the replica's scope.
+/// Returns the completion marker's value: the summary format version and the range of authors that
+/// the replica covers.
 fn marker_value(replica: &Replica) -> (u8, u8, u64) {
     (FORMAT_VERSION, replica.scope().bits(), replica.scope().first())
 }
@@ -49,15 +50,15 @@ pub(crate) fn is_marker_key(key: &[u8]) -> bool {
     key == MARKER_KEY
 }
 
-/// Returns whether a stored completion marker matches the current format and the scope of
-/// `replica`.
+/// Returns whether a stored completion marker matches the current summary format and the range of
+/// authors that `replica` covers.
 pub(crate) fn marker_matches(replica: &Replica, bytes: &[u8]) -> bool {
     bytes == codec::encode(&marker_value(replica))
 }
 
 pub(crate) fn is_summary(key: &[u8]) -> bool {
-    // A bank number may also begin with `~`, but no disposable row's key has the length of an
-    // author id.
+    // A bank number may also begin with `~`, but no key under `DISPOSABLE_PREFIX` has the length of
+    // an author id.
     key.starts_with(PREFIX) && (!key.starts_with(DISPOSABLE_PREFIX) || author_of(key).is_some())
 }
 

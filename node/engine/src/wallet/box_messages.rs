@@ -12,8 +12,9 @@ use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::seal;
 
 impl Wallet {
-    /// Returns the messages that submit an outgoing payment to a hub: the addressed offer, then
-    /// this device's encrypted name card. Empty once the payee has answered.
+    /// Returns the messages that submit an outgoing payment to a village hub: the payment offer
+    /// with its payee, then this device's encrypted, bank-signed name. Empty once the payee has
+    /// responded.
     pub(crate) fn submission_messages(
         &self,
         replica: &Replica,
@@ -27,7 +28,8 @@ impl Wallet {
         [Message::Post { payee, offer }].into_iter().chain(self.sealed_card(id)).collect()
     }
 
-    /// Returns the acknowledgement of an incoming payment, or `None` while it awaits a verdict.
+    /// Returns the acknowledgement of an incoming payment, or `None` until this device has accepted
+    /// or refused it.
     pub(crate) fn acknowledgement(&self, id: &Hash) -> Option<PaymentAck> {
         let record = self.records.get(id).filter(|it| !it.outgoing && !it.is_waiting())?;
         let receipt = record.receipt.as_ref().map(|(receipt, _)| *receipt);

@@ -1,5 +1,5 @@
 //! Detection of a cloned key or a rolled-back store. If a record shows a use of this device's key
-//! that its log lacks, the device permanently stops signing (invariant I7).
+//! that its log lacks, the device permanently stops signing (protocol invariant I7).
 
 use super::Wallet;
 use super::evidence::claim;
@@ -21,7 +21,8 @@ impl Wallet {
             && self.own.get(&claim.sequence()) != Some(&claim.id)
     }
 
-    /// Permanently stops signing with this key (invariant I7).
+    /// Permanently stops signing with this key, because it was used on another device (protocol
+    /// invariant I7).
     pub(crate) fn stop(&mut self, step: &mut Step<'_>) {
         if self.log.is_stopped() {
             return;

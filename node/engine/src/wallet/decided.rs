@@ -1,5 +1,5 @@
-//! Incoming payments that the bank has already decided, whether or not this device saw the original
-//! offer. They need no verdict, so no receipt is signed.
+//! Incoming payments whose outcome the bank has already decided, whether or not this device saw the
+//! original offer. The device need not accept or refuse them, so no receipt is signed.
 
 use super::lookup::holds;
 use super::parts::sum;
@@ -16,8 +16,8 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
 impl Wallet {
-    /// Caches a checkpoint received on a link. The payments sent after it may be too old to be
-    /// listed in the newer checkpoint that the replica holds.
+    /// Caches a bank checkpoint (signed payment outcomes) received on a link. The payments sent
+    /// after it may be too old to be listed in the newer checkpoint that the replica holds.
     pub(crate) fn cache_checkpoint(&mut self, checkpoint: Signed<Checkpoint>) {
         self.recent_checkpoints.push_front(checkpoint);
         self.recent_checkpoints.truncate(TOLD_CHECKPOINTS_MAX);
@@ -38,7 +38,7 @@ impl Wallet {
         held.into_iter().chain(told).find_map(|it| it.outcome(header.sequence(), &entry.id()))
     }
 
-    /// Records a verified incoming payment that the bank has already decided.
+    /// Records a verified incoming payment whose outcome the bank has already decided.
     pub(super) fn receive_decided(
         &mut self,
         step: &mut Step<'_>,

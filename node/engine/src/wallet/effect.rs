@@ -13,16 +13,17 @@ pub(crate) enum WalletEffect {
     /// Applies and forwards an item that this device signed. `bytes` is stored even if the replica
     /// does not hold the item.
     Carry { key: Key, item: VerifiedItem, bytes: Vec<u8>, source: Source },
-    /// Forwards an answered incoming payment that sync sessions do not carry.
+    /// Forwards an incoming payment that this device has accepted or refused, and that sync
+    /// sessions do not replicate.
     Forward(Key),
     /// Removes a receipt that is no longer needed from the replica.
     Forget { signer: AuthorId, receipt: Hash },
     /// Offers an outgoing payment on all links, since any of them may lead to the payee.
     Offer(Hash),
-    /// Replies to an offer, if the link is still open.
+    /// Replies to a payment offer, if the link is still open.
     Reply { link: LinkId, reply: Reply },
-    /// Acknowledges an answered payment to connected hubs and, if it was accepted, sends the payer
-    /// this device's name card.
+    /// Acknowledges an accepted or refused payment to connected hubs and, if it was accepted, sends
+    /// the payer this device's bank-signed name.
     Answered(Hash),
     /// Schedules an early sync session, which confirms a notification from the peer.
     SyncSoon(LinkId),

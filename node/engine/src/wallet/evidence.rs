@@ -45,8 +45,8 @@ impl Wallet {
         Proof::new(&self.network, &held.verify(&self.network).ok()?, header)
     }
 
-    /// Returns the claims of an author's undecided payments to this device, and of the headers that
-    /// accompanied them.
+    /// Returns the header summaries (`Claim`s) of an author's payments to this device that await
+    /// the bank's decision, and of the preceding entries sent with them.
     pub(super) fn undecided_of(&self, author: &AuthorId) -> Vec<Claim> {
         let undecided =
             self.open_records().filter(|it| it.author() == *author && it.is_undecided());

@@ -6,7 +6,8 @@ use hundi_ledger::record::proof::Claim;
 use hundi_ledger::record::{Signed, Verified};
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
-/// Returns whether the replica holds the entry with this key, in its core or cache.
+/// Returns whether the replica holds the entry with this key, among its replicated records or in
+/// its best-effort cache.
 pub(super) fn holds(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
     let Key::Entry(author, id) = key else { return false };
     let is_it = |claim: &Claim| claim.id == *id;
@@ -15,7 +16,8 @@ pub(super) fn holds(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
         .is_some_and(|known| known.cached().any(is_it) || known.entries().any(is_it))
 }
 
-/// Returns whether an entry is in the replicated core, which sync sessions spread automatically.
+/// Returns whether an entry is among the replicated records, which sync sessions spread
+/// automatically.
 pub(super) fn is_core(replica: &Replica, shelf: &dyn Shelf, key: &Key) -> bool {
     let Key::Entry(author, id) = key else { return false };
     let known = replica.author(author, shelf);

@@ -26,7 +26,8 @@ pub(super) const NAME_PREFIX: &[u8] = b"name/";
 #[derive(Default)]
 pub(super) struct Names {
     stored: BTreeMap<AuthorId, Signed<Grant>>,
-    /// Recent cards of authors who are not counterparties yet, in case a payment follows.
+    /// Recently received name records (cards) of authors who are not counterparties yet, in case a
+    /// payment follows.
     unmatched: VecDeque<Signed<Grant>>,
     parties: BTreeSet<AuthorId>,
     /// Parties whose names have yet to be looked up.
@@ -54,7 +55,7 @@ impl Names {
         }
     }
 
-    /// Stores a card unless a newer one is held.
+    /// Stores a bank-signed name record (card), unless a newer one is held.
     fn store(&mut self, step: &mut Step<'_>, card: Signed<Grant>) {
         let rank = |it: &Signed<Grant>| (it.is_card(), it.certificate, it.epoch);
         let held = self.stored.get(&card.author);
@@ -67,8 +68,8 @@ impl Names {
 }
 
 impl Wallet {
-    /// Stores a verified name card if it is this device's or a counterparty's, and otherwise caches
-    /// it in memory.
+    /// Stores a verified name record (card) if it is this device's or a counterparty's, and
+    /// otherwise caches it in memory.
     pub(crate) fn add_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) {
         if card.author == self.keys.author || self.names.parties.contains(&card.author) {
             self.names.store(step, card);
@@ -116,7 +117,8 @@ impl Wallet {
         self.name_record(replica, shelf, author)?.display_name.as_deref().map(String::from)
     }
 
-    /// Returns this device's name card as an encoded item, if its owner shows a name.
+    /// Returns this device's bank-signed name record (card) as an encoded item, if its owner shows
+    /// a name.
     pub(crate) fn own_card(&self) -> Option<Vec<u8>> {
         let card = self.names.stored.get(&self.keys.author);
         let card = card.filter(|card| card.is_card() && card.display_name.is_some())?;
@@ -134,12 +136,14 @@ impl Wallet {
         Some(record.party.filter(|_| record.verdict == Some(PayeeVerdict::Accepted))?.author)
     }
 
-    /// Returns whether an outgoing payment to `payee` is still open.
+    /// Returns whether an outgoing payment to `payee` must still be delivered to the bank or the
+    /// payee.
     pub(crate) fn is_paying(&self, payee: &AuthorId) -> bool {
         self.open.iter().any(|id| self.payee_of(id) == Some(*payee))
     }
 
-    /// Returns this device's name card, encrypted for the payee of the payment `id`.
+    /// Returns this device's bank-signed name record (card), encrypted for the payee of the payment
+    /// `id`.
     pub(crate) fn sealed_card(&self, id: &Hash) -> Option<Message> {
         let party = self.records.get(id)?.party?;
         let shared = self.keys.sealing.agree(&party.sealing).ok()?;
@@ -147,7 +151,7 @@ impl Wallet {
         Some(Message::Card { party: party.author, sealed })
     }
 
-    /// Decrypts a name card that a payer encrypted for this device.
+    /// Decrypts a bank-signed name record (card) that a payer encrypted for this device.
     pub(crate) fn open_card(
         &self,
         payer: &AuthorId,

@@ -15,7 +15,8 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sync::TAG_ITEM;
 
 impl Wallet {
-    /// Returns the encoded offer of an outgoing payment, or `None` once its payee has answered.
+    /// Returns the encoded message that offers an outgoing payment to its payee, or `None` once the
+    /// payee has responded.
     pub(crate) fn offer_of(
         &self,
         replica: &Replica,
@@ -25,9 +26,9 @@ impl Wallet {
         Some(Message::Offer(self.draft_offer(replica, shelf, id)?).encode())
     }
 
-    /// Returns the offer for a link that only the payee reads. It includes this device's name card,
-    /// placed last so that an earlier release first gets the bulletin that makes it discard the
-    /// card.
+    /// Returns the payment offer for a link that only the payee reads. It includes this device's
+    /// bank-signed name (card). The card goes last, so that an earlier release first gets the
+    /// bank's time and then discards the card as expired.
     pub(crate) fn private_offer_of(
         &self,
         replica: &Replica,
@@ -42,13 +43,14 @@ impl Wallet {
         Some(Message::Offer(offer).encode())
     }
 
-    /// Returns the offers of unanswered, unsettled payments, to send on a new link.
+    /// Returns the offer messages of unsettled payments that have no receipt yet, to send on a new
+    /// link.
     pub(crate) fn unanswered_offers(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         self.offers_where(replica, shelf, |record| !record.awaits_only_payee())
     }
 
-    /// Returns the offers of settled payments that `payee` has not answered. Other peers would not
-    /// carry them.
+    /// Returns the offer messages of settled payments for which `payee` has sent no receipt. Other
+    /// peers would not relay them.
     pub(crate) fn settled_offers(
         &self,
         replica: &Replica,
@@ -71,7 +73,7 @@ impl Wallet {
     }
 
     /// Builds the offer of an outgoing payment, with all records needed to validate it. Returns
-    /// `None` once it is answered.
+    /// `None` once the payee has responded.
     pub(super) fn draft_offer(
         &self,
         replica: &Replica,
@@ -102,7 +104,7 @@ impl Wallet {
                 messages.push(Message::Offer(Offer { records: List::default(), ..offer }).encode());
             }
             // A payee that knows the payer usually lacks only its newest grant and checkpoint, so
-            // certificates and bulletins go last.
+            // the bank's certificates and heartbeats (bulletins) go last.
             let is_certificate = |item: &&List<u8, _>| {
                 matches!(
                     Item::decode(&self.network, item),
@@ -110,8 +112,8 @@ impl Wallet {
                 )
             };
             let (rare, usual): (Vec<_>, Vec<_>) = records.iter().partition(is_certificate);
-            // The name card precedes those records, because a payee stops scanning once it can
-            // validate the payment.
+            // The payer's name goes before the supporting records, because a payee stops scanning
+            // QR codes once it can validate the payment.
             messages.extend(self.own_card().filter(|_| !messages.is_empty()).map(|it| tagged(&it)));
             messages.extend(usual.into_iter().chain(rare).map(|item| tagged(item)));
             return (!messages.is_empty()).then_some(messages);

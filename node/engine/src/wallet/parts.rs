@@ -32,8 +32,8 @@ pub(super) struct Sale {
 pub(super) const PART_PREFIX: &[u8] = b"part/";
 
 impl Wallet {
-    /// Splits as much of `sum` as possible into parts, using the older grant first. The bank's
-    /// per-payment cap applies to their total.
+    /// Splits as much of `sum` as possible into the entries of a multi-part payment, using the
+    /// older grant first. The bank's per-payment cap applies to their total.
     pub(super) fn parts_for(
         &self,
         replica: &Replica,

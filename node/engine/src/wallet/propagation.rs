@@ -1,5 +1,5 @@
-//! Propagation of this device's own payments. They are forwarded until the bank decides them, and
-//! again if the bank loses them. This module also tracks which peers carry them.
+//! Propagation of this device's own payments. They are forwarded until the bank processes them, and
+//! again if the bank loses them. This module also tracks which peers hold a copy.
 
 use super::Wallet;
 use super::lookup::{checkpoint, is_core};
@@ -13,8 +13,8 @@ use hundi_ledger::replica::{Key, Replica, Shelf};
 use hundi_ledger::sort::OrderBy;
 
 impl Wallet {
-    /// Checks an author's newest checkpoint for decided payments that the bank has lost, and marks
-    /// them for resubmission.
+    /// Checks an author's newest bank checkpoint for already processed payments that the bank has
+    /// since lost, and marks them for resubmission.
     pub(super) fn detect_lost(&mut self, replica: &Replica, shelf: &dyn Shelf, author: &AuthorId) {
         let kept = self.kept.iter().filter_map(|id| self.records.get(id));
         let kept: Vec<&Record> = kept.filter(|record| record.author() == *author).collect();
@@ -41,7 +41,7 @@ impl Wallet {
         key.author() == Some(self.keys.author) || self.keeps(key)
     }
 
-    /// Returns the keys of the items to push until the bank decides them: entries, oldest first,
+    /// Returns the keys of the items to push until the bank processes them: entries, oldest first,
     /// then receipts.
     pub(crate) fn own_keys(&self) -> Vec<Key> {
         let me = self.keys.author;
@@ -75,15 +75,16 @@ impl Wallet {
         keys
     }
 
-    /// Returns the keys of the decided payments that are retained until their claim period ends.
+    /// Returns the keys of the payments that the bank has processed, which are retained until their
+    /// claim deadline.
     pub(crate) fn kept_keys(&self) -> impl Iterator<Item = Key> {
         let kept = self.kept.iter().filter_map(|id| self.records.get(id));
         kept.map(|record| Key::entry(record.author(), record.id))
     }
 
-    /// Records a certified peer as a carrier of every open payment in the `compared` ranges, which
-    /// a sync session found equal on both sides. Merely sending an entry does not count, as it may
-    /// not have arrived.
+    /// Records that a certified peer holds a copy of every pending payment whose author is in the
+    /// `compared` ranges, which a sync session found equal on both sides. Merely sending an entry
+    /// does not count, as it may not have arrived.
     pub(crate) fn record_carrier(
         &mut self,
         step: &mut Step<'_>,

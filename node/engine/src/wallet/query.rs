@@ -20,8 +20,9 @@ use hundi_ledger::verdict::payer;
 pub enum PaymentAssurance {
     /// The payment has not been accepted, or has failed.
     None,
-    /// The payment was accepted but is at risk. Either it is under a bearer grant, which another
-    /// payee may claim first, or its payer has since been frozen or proven to double-spend.
+    /// The payment was accepted but is at risk. Either it is under a bearer grant (a voucher),
+    /// which another payee may claim first, or its payer has since been frozen or proven to
+    /// double-spend.
     Unsure,
     /// The payment passed every check that is possible offline.
     Verified,
@@ -56,7 +57,7 @@ pub struct PaymentView {
     pub memo: String,
     /// The entry's sequence number in its author's log.
     pub sequence: u32,
-    /// The serial of the grant under which the entry was signed.
+    /// The serial number of the grant under which the entry was signed.
     pub serial: Serial,
     /// Whether this is a refund that spends no offline limit. It is paid from its author's account,
     /// once that has enough funds.
@@ -69,9 +70,9 @@ pub struct PaymentView {
     pub parts: Vec<Hash>,
     /// Whether a part of the payment is missing and may still arrive.
     pub lacks_part: bool,
-    /// The payee's final verdict, if known.
+    /// The payee's final acceptance or refusal, if known.
     pub verdict: Option<PayeeVerdict>,
-    /// The reason that the payee has no final verdict yet, if known.
+    /// The reason that the payee has not yet accepted or refused, if known.
     pub not_now: Option<DeferReason>,
     /// The bank's decision, if known.
     pub outcome: Option<Outcome>,
@@ -83,7 +84,7 @@ pub struct PaymentView {
     pub claim_until: u32,
     /// When this device signed or first saw the entry, in Unix seconds.
     pub first_at: u32,
-    /// When this device gave or received the payee's verdict, in Unix seconds.
+    /// When this device gave or received the payee's acceptance or refusal, in Unix seconds.
     pub verdict_at: Option<u32>,
     /// When this device received the bank's decision, in Unix seconds.
     pub outcome_at: Option<u32>,
@@ -101,7 +102,7 @@ pub struct GrantView {
     /// The most that one entry can pay now, allowing for earlier unsettled entries. Zero if none
     /// can be paid.
     pub cap: Amount,
-    /// The number of further entries that can be signed before the bank must decide earlier ones.
+    /// The number of further entries that can be signed before the bank must process earlier ones.
     pub payments_left: u32,
     /// The time after which payees refuse payments under the grant, in Unix seconds.
     pub expiry: u32,
@@ -132,11 +133,11 @@ pub struct Balance {
     pub barred: bool,
     /// Whether, as far as this device knows, the bank has never given it a spending grant.
     pub receives_only: bool,
-    /// Total of the undecided outgoing payments and refunds that spend the offline limit, excluding
-    /// recalls.
+    /// Total of the outgoing payments and refunds that spend the offline limit and await the bank's
+    /// decision. Excludes funds being returned to the account.
     pub promised: Amount,
-    /// Total of the undecided outgoing refunds that are funded from received payments or the
-    /// account instead.
+    /// Total of the outgoing refunds that await the bank's decision and are funded from received
+    /// payments or the account, not from the offline limit.
     pub refunds_promised: Amount,
     /// Total of the incoming payments and refunds that are accepted but not settled yet.
     pub received_verified: Amount,

@@ -1,4 +1,5 @@
-//! Recall of offline funds to the account, through a payment from the device to itself.
+//! Returning unspent offline funds to the account (a *recall*), through a payment from the device
+//! to itself.
 //!
 //! The bank releases the amount from escrow immediately, even if earlier entries are missing. The
 //! account can then pay an amount too large for one offline payment.
@@ -19,13 +20,14 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payer::{self, SpendError};
 
-/// The placeholder request id of a recall, which pays no request.
+/// Placeholder request id for an entry that returns offline funds to the account, and so pays no
+/// request.
 const NO_REQUEST: RequestId = RequestId([0; 8]);
 
 impl Wallet {
-    /// Ensures that undecided recalls add up to at least `amount`, and returns their entry ids,
-    /// oldest first. Existing ones count, so a retry is idempotent. Nothing is signed unless the
-    /// whole amount can be recalled.
+    /// Ensures that pending returns of offline funds to the account add up to at least `amount`,
+    /// and returns their entry ids, oldest first. Existing ones count, so a retry is idempotent.
+    /// Nothing is signed unless the whole amount is available.
     pub(crate) fn recall(
         &mut self,
         step: &mut Step<'_>,
@@ -43,8 +45,8 @@ impl Wallet {
         Ok(entries)
     }
 
-    /// Splits a recall across grants, oldest first, because the first entry under a newer grant
-    /// closes the older ones.
+    /// Splits the amount to return to the account across grants, oldest first, because the first
+    /// entry under a newer grant ends the older ones.
     fn parts_to_recall(
         &self,
         step: &Step<'_>,
@@ -61,7 +63,8 @@ impl Wallet {
         let (mut rest, mut parts) = (amount, Vec::new());
         for grant in payer::grants_in_use(replica, step, &self.log, step.now()) {
             let part = rest.min(payer::left(&self.log, grant));
-            // Bearer grants and grants restricted by a policy cannot be recalled to the account.
+            // Funds under a bearer grant (a voucher), or a grant restricted by a policy, cannot be
+            // returned to the account.
             if part.is_zero() || grant.is_bearer() || grant.policy.is_some() {
                 continue;
             }
@@ -99,7 +102,8 @@ impl Wallet {
             memo: Text::default(),
         };
         let id = self.sign(step, draft)?;
-        // A recall needs no receipt, so mark it as accepted instead of offering it.
+        // A payment from the device to itself needs no receipt, so mark it as accepted instead of
+        // offering it to a payee.
         if let Some(record) = self.records.get(&id).cloned() {
             let verdict = Some(PayeeVerdict::Accepted);
             self.record_changed(step, replica, Record { verdict, ..record });

@@ -27,7 +27,7 @@ pub(crate) enum EntryRelevance {
     /// The entry needs no action from the wallet.
     #[default]
     Unrelated,
-    /// A payment that was already answered. Its receipt is sent again.
+    /// A payment that this device has already accepted or refused. Its receipt is sent again.
     Answered,
     /// An entry under this device's key that this device did not sign.
     ClonedKey,
@@ -75,8 +75,8 @@ impl Wallet {
         let (trust, bank_time) = (replica.trust(), replica.bank_time(header.author.bank));
         let author = replica.author(&header.author, shelf)?;
         let grant = author.grant_in_effect(trust, bank_time, header.serial).or_else(|| {
-            // A decided entry may outlive its spending grant. The enrolment grant has the same
-            // encryption key.
+            // An entry that the bank has processed may outlive its spending grant. The payer's
+            // enrolment grant, which never expires, has the same encryption key.
             self.known_outcome(replica, shelf, entry)?;
             author.grant_in_effect(trust, bank_time, Serial::ENROLMENT)
         })?;
@@ -115,8 +115,8 @@ impl Wallet {
             }
             return self.validate_payment(step, replica, &id, link);
         }
-        // A decided payment needs no verdict, unless it is settled but unwanted and must be
-        // refused.
+        // A payment that the bank has processed needs no receipt, unless it is settled but unwanted
+        // and must be refused.
         let decided = self.known_outcome(replica, step, &arrived.entry);
         let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(&arrived);
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {

@@ -56,7 +56,8 @@ pub(super) struct Record {
     pub(super) first_at: u32,
     pub(super) verdict_at: Option<u32>,
     pub(super) outcome_at: Option<u32>,
-    /// Whether the claim period has expired in bank time, so that the entry is no longer forwarded.
+    /// Whether the deadline for reaching the bank has passed by the bank's clock, so that the entry
+    /// is no longer forwarded.
     pub(super) ended: bool,
 }
 
@@ -111,12 +112,13 @@ impl Record {
         self.outgoing && self.party.is_some_and(|party| party.author == self.author())
     }
 
-    /// Returns whether this is a recall that the bank has not decided yet.
+    /// Returns whether this entry returns offline funds to the account and still awaits the bank's
+    /// decision.
     pub(super) fn is_pending_recall(&self) -> bool {
         self.is_recall() && self.is_undecided()
     }
 
-    /// Returns whether the bank may still decide the entry.
+    /// Returns whether the bank may still settle or reject the entry.
     pub(super) fn is_undecided(&self) -> bool {
         matches!(self.outcome, None | Some(Outcome::Contested))
             && self.state != PaymentState::Lapsed
@@ -125,8 +127,9 @@ impl Record {
     /// Returns whether this device still has something to deliver for the entry. Until then its
     /// receipt stays in the store too.
     ///
-    /// The bank needs an undecided entry, and the refusal of a settled one, since a refusal applies
-    /// whenever it arrives. A payee that was offline needs the settled payment.
+    /// The bank needs an entry that it has not processed yet, and the refusal of a settled one,
+    /// since a refusal applies whenever it arrives. A payee that was offline needs the settled
+    /// payment.
     pub(super) fn is_open(&self) -> bool {
         let unheard = self.outgoing && self.party.is_some() && self.verdict.is_none();
         let settled = self.outcome == Some(Outcome::Settled);
@@ -139,17 +142,17 @@ impl Record {
         self.is_open() || !self.ended && self.party.is_some()
     }
 
-    /// Returns whether this is an incoming payment that awaits this device's verdict.
+    /// Returns whether this is an incoming payment that this device has yet to accept or refuse.
     pub(super) fn is_waiting(&self) -> bool {
         !self.outgoing && self.verdict.is_none() && self.is_undecided()
     }
 
-    /// Returns whether this is an outgoing payment that awaits its payee's verdict.
+    /// Returns whether this is an outgoing payment that its payee has yet to accept or refuse.
     pub(super) fn is_unanswered(&self) -> bool {
         self.outgoing && self.party.is_some() && self.verdict.is_none() && self.is_open()
     }
 
-    /// Returns whether this outgoing payment is settled but its payee has not answered.
+    /// Returns whether this outgoing payment is settled but its payee has sent no receipt.
     pub(super) fn awaits_only_payee(&self) -> bool {
         self.is_unanswered() && self.outcome == Some(Outcome::Settled)
     }
@@ -205,11 +208,12 @@ impl Record {
         core::mem::replace(&mut self.state, state) != state
     }
 
-    /// Returns this entry's outcome according to `checkpoint`, if it has one.
+    /// Returns this entry's outcome according to the bank's `checkpoint`, if it has one.
     ///
-    /// An unlisted entry below the decided frontier is not necessarily settled: the bank may have
-    /// seen only a conflicting entry with the same sequence number. It counts as settled only if it
-    /// is the frontier itself, or if this device's own log links it to the frontier (`chained`).
+    /// The checkpoint's frontier is the last entry that the bank has processed along with all its
+    /// predecessors. An unlisted entry before it is not necessarily settled: the bank may have seen
+    /// only a conflicting entry with the same sequence number. It counts as settled only if it is
+    /// the frontier itself, or if this device's own log links it to the frontier (`chained`).
     pub(super) fn outcome_in(&self, checkpoint: &Checkpoint, chained: bool) -> Option<Outcome> {
         let sequence = self.sequence();
         let named = checkpoint.outcome(sequence, &self.id);
@@ -218,7 +222,7 @@ impl Record {
         let at_place = checkpoint.names.iter().any(|name| name.sequence == sequence);
         named
             .or((linked && !at_place).then_some(Outcome::Settled))
-            // The bank decided another entry with this sequence number, and has yet to see this
+            // The bank processed another entry with this sequence number, and has yet to see this
             // one.
             .or((frontier.is_some() && at_place).then_some(Outcome::Contested))
     }

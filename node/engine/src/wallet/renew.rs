@@ -1,9 +1,9 @@
-//! Automatic renewal of a standing offline limit, which the bank issues as two overlapping grants
-//! (*halves*).
+//! Automatic renewal of a self-renewing offline limit, which the bank issues as two overlapping
+//! grants (*halves*).
 //!
-//! When connected, the device requests the next half under its newest grant. The first entry under
-//! that grant closes the older one. The request therefore waits until the newest grant is several
-//! hours old, and until then payments use that grant only if they must.
+//! When connected, the device requests the next grant in an entry signed under its newest one. The
+//! first entry under that grant ends the older one. The request therefore waits until the newest
+//! grant is several hours old, and until then payments use that grant only if they must.
 
 use super::record::Record;
 use super::sign::Draft;
@@ -19,17 +19,19 @@ use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::verdict::payer::{left, open_grants};
 
-/// The entries to sign for a renewal.
+/// The entries to sign in order to renew the offline limit.
 enum Renewal {
-    /// A grant request under the newer grant, which closes the older one.
+    /// A request for the next grant, signed under the newer of the two current grants, which ends
+    /// the older one.
     Next(Grant),
-    /// No grant is usable: a grant request, then a close that releases the rest of all grants.
+    /// No grant is usable: a request for the next grant, then an entry that ends all current grants
+    /// and releases their unspent funds.
     Restart(Grant),
 }
 
 impl Wallet {
-    /// Requests the next half of the offline limit if it is due. Called after syncing with the
-    /// gateway, or with a peer that may carry the request there.
+    /// Requests the next of the offline limit's two overlapping grants, if it is due. Called after
+    /// syncing with the gateway, or with a peer that may relay the request there.
     pub(crate) fn renew(&mut self, step: &mut Step<'_>, replica: &Replica, is_gateway: bool) {
         let Some(renewal) = self.renewal(step, replica, is_gateway) else { return };
         let (Renewal::Next(grant) | Renewal::Restart(grant)) = &renewal;
@@ -49,8 +51,8 @@ impl Wallet {
             matches!(record.purpose, Purpose::GrantRequest { .. } | Purpose::Close)
                 && record.is_undecided()
         };
-        // Wait for pending recalls too, because a new grant would reserve the money that was
-        // recalled to pay an order.
+        // Also wait while offline funds are being returned to the account, because a new grant
+        // would reserve money that was released to pay an order.
         let waits = |record: &Record| asks(record) || record.is_pending_recall();
         if barred || self.log.is_stopped() || self.open_records().any(waits) {
             return None;
@@ -114,12 +116,12 @@ impl Wallet {
         self.sign(step, Draft::unpaid(Kind::GRANT_REQUEST, grant, purpose, plaintext))
     }
 
-    /// Returns the sequence number of the entry with which the owner closed the limit, if nothing
-    /// was signed since.
+    /// Returns the sequence number of the entry with which the owner ended the offline limit, if
+    /// nothing was signed since.
     ///
     /// A grant issued before that entry is not renewed, whereas a later one means that the bank has
-    /// set a limit again. A close signed at the same time as a grant request is part of a renewal,
-    /// and does not count.
+    /// set a limit again. A `Close` entry signed at the same time as a grant request is part of a
+    /// renewal, and does not count.
     pub(super) fn ended_by_owner(&self) -> Option<u32> {
         let mut own = self.own_records();
         let close = own.next().filter(|it| matches!(it.purpose, Purpose::Close))?;

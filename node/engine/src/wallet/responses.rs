@@ -12,13 +12,14 @@ use hundi_ledger::verdict::payee::DeferReason;
 use hundi_ledger::verdict::payer;
 
 impl Wallet {
-    /// Returns whether `signer` is the payee of an open outgoing payment.
+    /// Returns whether `signer` is the payee of an outgoing payment that must still be delivered to
+    /// the bank or the payee.
     pub(crate) fn awaits_receipt(&self, signer: &AuthorId) -> bool {
         self.open_payments_to(signer).next().is_some()
     }
 
-    /// Returns whether a receipt belongs to a payment that is no longer open, and so must be
-    /// ignored.
+    /// Returns whether a receipt belongs to a payment that needs no further delivery, and so must
+    /// be ignored.
     pub(crate) fn is_receipt_obsolete(&self, receipt: &Hash) -> bool {
         self.receipts_done.contains(receipt)
     }
@@ -48,7 +49,8 @@ impl Wallet {
         self.record_changed(step, replica, record);
     }
 
-    /// Records a payee's unsigned "no verdict yet" reply, which shows that the offer was delivered.
+    /// Records a payee's unsigned reply that it cannot yet accept or refuse a payment, which shows
+    /// that the payment was delivered.
     pub(crate) fn handle_deferral(
         &mut self,
         step: &mut Step<'_>,
@@ -62,7 +64,8 @@ impl Wallet {
             self.record_changed(step, replica, record);
         }
     }
-    /// Returns the open outgoing payments and refunds to `payee`.
+    /// Returns the outgoing payments and refunds to `payee` that must still be delivered to the
+    /// bank or the payee.
     fn open_payments_to(&self, payee: &AuthorId) -> impl Iterator<Item = &Record> {
         self.open_records().filter(move |record| {
             record.outgoing && record.party.is_some_and(|party| party.author == *payee)

@@ -35,7 +35,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    /// Creates a draft that moves no money, such as a grant request or close.
+    /// Creates a draft of an entry that moves no money, such as one that requests or ends a grant.
     pub(super) fn unpaid(
         kind: Kind,
         grant: &'a Grant,
@@ -106,8 +106,8 @@ impl Wallet {
         Ok(id)
     }
 
-    /// Returns the grant for an entry that spends nothing. It picks the lowest usable serial,
-    /// because the first entry under a higher one closes the lower ones.
+    /// Returns the grant for an entry that spends nothing. It picks the usable grant with the
+    /// lowest serial number, because the first entry under a newer grant ends the older ones.
     pub(super) fn zero_spend_grant(
         &self,
         step: &Step<'_>,

@@ -1,5 +1,5 @@
-//! Payment state updates from bank records: checkpoints decide payments, and bank time expires
-//! them.
+//! Payment state updates from bank records: checkpoints give the payments' outcomes, and the bank's
+//! signed time expires them.
 
 use super::lookup::{checkpoint, holds};
 use super::record::Record;
@@ -13,7 +13,7 @@ use hundi_ledger::record::item::Subject;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
 /// Grace period after a grant's claim deadline in which an outcome may still arrive, in seconds.
-/// Within it, the bank decides entries that it could not decrypt in time.
+/// Within it, the bank processes entries that it could not decrypt in time.
 const OUTCOME_WITHIN_S: u32 = 7 * 24 * 3600;
 
 impl Wallet {
@@ -38,12 +38,13 @@ impl Wallet {
             Subject::Author(author) => record.author() == author,
             Subject::Bank(bank) => record.author().bank == bank,
         };
-        // Expired records are rechecked too, because a bulletin may overtake an outcome. Settled
-        // ones are rechecked only if the checkpoint lists a returned payment.
+        // Expired records are rechecked too, because the bank's time update may arrive before an
+        // outcome. Settled ones are rechecked only if the checkpoint lists a returned payment.
         let returns = lists_returned_payment(replica, step, subject);
         let settled = returns.then(|| self.records.values()).into_iter().flatten();
         let settled = settled.filter(|record| record.state == PaymentState::Settled);
-        // Decided records are revisited when their claim period ends, to delete their entries.
+        // Records with a known outcome are revisited at their claim deadline, to delete their
+        // stored entries.
         let ending = self.kept.iter().filter(|id| {
             let record = self.records.get(*id);
             record.is_some_and(|record| has_lapsed(replica, record))
@@ -69,8 +70,8 @@ impl Wallet {
         }
     }
 
-    /// Returns whether a checkpoint's frontier (its last consecutively decided entry) was signed by
-    /// this device.
+    /// Returns whether this device signed the checkpoint's frontier: the last entry that the bank
+    /// has processed along with all its predecessors.
     fn is_own_chain(&self, checkpoint: &Checkpoint) -> bool {
         checkpoint
             .frontier
@@ -135,7 +136,7 @@ impl Wallet {
     }
 }
 
-/// Returns whether bank time has passed the record's claim deadline and grace period.
+/// Returns whether the bank's clock has passed the record's claim deadline and grace period.
 fn has_lapsed(replica: &Replica, record: &Record) -> bool {
     let bank_time = replica.bank_time(record.author().bank);
     bank_time > record.claim_until.saturating_add(OUTCOME_WITHIN_S)

@@ -1,5 +1,5 @@
 //! Validation of pending incoming payments. Each is re-evaluated when relevant data arrives, and
-//! only the final verdict is signed.
+//! only the final acceptance or refusal is signed.
 
 use super::lookup::{checkpoint, is_core};
 use super::parts::Sale;
@@ -71,8 +71,8 @@ impl Wallet {
         }
     }
 
-    /// Validates a pending payment. Signs a final verdict, or sends "no verdict yet" on the `reply`
-    /// link.
+    /// Validates a pending payment. Signs a final acceptance or refusal, or sends an unsigned
+    /// deferral on the `reply` link.
     pub(super) fn validate_payment(
         &mut self,
         step: &mut Step<'_>,
@@ -88,7 +88,7 @@ impl Wallet {
         }
     }
 
-    /// Validates all parts of a multi-part payment before signing any verdict. If one is refused
+    /// Validates all parts of a multi-part payment before signing any receipt. If one is refused
     /// all are, and if one must wait all do. `reply` is the part that was just offered, and its
     /// link.
     pub(super) fn validate_sale(
@@ -107,8 +107,8 @@ impl Wallet {
                 PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed
             ) || part.is_refused()
         };
-        // If the first part arrived after the request expired, the bank decides, as for a
-        // single-part payment.
+        // If the first part arrived after the request expired, leave the decision to the bank, as
+        // for a single-part payment.
         let ends = self.requests.get(&sale.request).map_or(u32::MAX, |request| request.expires);
         let has_timed_out = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
         let (mut refusal, mut waits) = (None, None);
@@ -130,8 +130,8 @@ impl Wallet {
             refusal = refusal.or(has_timed_out.then_some(PayeeVerdict::RefusedMismatch));
         }
         let spoilt = parts.iter().any(has_failed).then_some(PayeeVerdict::RefusedMismatch);
-        // If the bank has decided every part held here, the payee was offline and keeps the settled
-        // parts.
+        // If the bank has already processed every part held here, the payee was offline and keeps
+        // the settled parts.
         if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
             return self.refuse_sale(step, replica, sale, verdict);
         }
@@ -145,8 +145,8 @@ impl Wallet {
         }
     }
 
-    /// Refuses every part without a verdict, including settled ones, so that the whole amount is
-    /// returned.
+    /// Refuses every part of a multi-part payment that has no receipt yet, including settled ones,
+    /// so that the whole amount is returned.
     pub(super) fn refuse_sale(
         &mut self,
         step: &mut Step<'_>,
@@ -178,7 +178,8 @@ impl Wallet {
             return Some(Judgement::Refuse(PayeeVerdict::RefusedRequest));
         }
         if decided.is_some() {
-            // The bank has already decided, so a verdict could only forfeit what the payee is owed.
+            // The bank has already decided the outcome, so signing a receipt could only forfeit
+            // what the payee is owed.
             return Some(Judgement::NotNow(DeferReason::Decided));
         }
         let case = Case {
@@ -194,7 +195,8 @@ impl Wallet {
         Some(payee::judge_beside(&case, &self.undecided_of(&author)))
     }
 
-    /// Signs a receipt for a final judgement, or sends "no verdict yet" on the `reply` link.
+    /// Signs a receipt if the validation result is final, or sends an unsigned deferral on the
+    /// `reply` link.
     fn apply_judgement(
         &mut self,
         step: &mut Step<'_>,
@@ -333,8 +335,8 @@ impl Wallet {
     }
 }
 
-/// Builds a refusal statement, with the newest freeze epoch and checkpoint number known from the
-/// payer's bank.
+/// Builds the contents of a refusal receipt, which records how up to date this device's freeze list
+/// (its epoch) and the payer's checkpoint (its number) are.
 fn refusal(
     replica: &Replica,
     shelf: &dyn Shelf,

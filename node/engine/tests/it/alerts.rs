@@ -21,7 +21,7 @@ fn bank_with_freezes(frozen: u32) -> (World, usize) {
 }
 
 #[test]
-fn freezes_sync_fully_then_incrementally() {
+fn freeze_list_syncs_fully_once_then_incrementally() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
     let shop = add_web_wallet(&mut world, 1);
     assert_eq!(world.mesh_status(shop).alerts_as_of, None);
@@ -52,7 +52,7 @@ fn earlier_release_wallet_gets_every_freeze() {
 }
 
 #[test]
-fn freeze_from_neighbour_blocks_stolen_phone() {
+fn freeze_relayed_by_neighbour_blocks_stolen_phone() {
     let (mut world, gateway) = bank_with_freezes(FROZEN);
     let (neighbour, shop, thief) =
         (world.add(1, 0), add_web_wallet(&mut world, 2), world.add(3, 900));
@@ -87,7 +87,7 @@ fn freeze_is_pushed_and_expires_with_grant() {
 }
 
 #[test]
-fn incomplete_alert_sync_is_not_reported_current() {
+fn partly_synced_freeze_list_is_not_reported_as_current() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     world.control(gateway, Control::EarlierRelease);

@@ -1,4 +1,4 @@
-//! Tests of replication within a village and across its boundary.
+//! Tests of replication within a village (a named group of nearby nodes) and between villages.
 
 use crate::bank::{author, sealing};
 use crate::world::{Over, TAG_VILLAGE, World};
@@ -25,8 +25,8 @@ pub fn join(world: &mut World, device: usize, village: u8) {
     world.control(device, Control::Village { id: (village > 0).then_some([village; 8]) });
 }
 
-/// Adds a phone in `village`, or in none if that is 0. With a zero `limit`, it is a guest in every
-/// village.
+/// Adds a phone in `village`, or in none if that is 0. With a zero `limit` it has no spending
+/// grant, so no village counts it as a member.
 pub fn phone(world: &mut World, seed: u8, limit: u64, village: u8) -> usize {
     let device = world.add_with(Some(seed), Config::default(), Default::default());
     world.publish(device, records(world, seed, limit));
@@ -45,7 +45,7 @@ fn digests_match(world: &World, one: usize, other: usize) -> bool {
 }
 
 #[test]
-fn village_converges_without_leaking_to_visitor() {
+fn local_peers_converge_without_leaking_records_to_outsider() {
     for (over, village) in [(Over::Link, SITAPUR), (Over::Gossip, SITAPUR), (Over::Link, 0)] {
         for is_visitor_first in [true, false] {
             let mut world = World::new();
@@ -69,7 +69,7 @@ fn village_converges_without_leaking_to_visitor() {
 }
 
 #[test]
-fn visitor_payment_settles_through_shop_village() {
+fn visitor_payment_settles_through_phones_near_shop() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, 2, 0)].concat());
@@ -90,7 +90,7 @@ fn visitor_payment_settles_through_shop_village() {
     world.call_bank(carrier, gateway);
     world.meet(carrier, shop, 5);
     assert_eq!(world.word(shop, &id), "settled");
-    // The traveller can get the outcome from any phone in the shop's village.
+    // The visiting payer can get the payment's outcome from any phone in the shop's village.
     world.meet(traveller, carrier, 5);
     assert_eq!(world.word(traveller, &id), "settled");
 }
@@ -108,7 +108,7 @@ fn double_spend_is_detected_across_villages() {
 }
 
 #[test]
-fn alert_crosses_village_boundaries() {
+fn freeze_spreads_between_villages() {
     let mut world = World::new();
     let phones = [1, 2, 3].map(|seed| phone(&mut world, seed, 1_000, seed));
     world.connect(phones[0], phones[1], Over::Gossip);
@@ -123,7 +123,7 @@ fn alert_crosses_village_boundaries() {
 }
 
 #[test]
-fn earlier_release_syncs_fully_with_village_node() {
+fn older_release_syncs_all_records_regardless_of_village() {
     for is_earlier_first in [true, false] {
         let mut world = World::new();
         let (earlier, current) =
@@ -138,7 +138,7 @@ fn earlier_release_syncs_fully_with_village_node() {
 }
 
 #[test]
-fn village_change_applies_to_open_links() {
+fn changing_village_takes_effect_on_open_links() {
     for mover in 0..2 {
         let mut world = World::new();
         let phones = [phone(&mut world, 1, 1_000, RAMPUR), phone(&mut world, 2, 1_000, SITAPUR)];
@@ -170,7 +170,7 @@ fn visitor_sync_cost_is_independent_of_village_size() {
 }
 
 #[test]
-fn repeated_or_truncated_village_id_leaks_nothing() {
+fn repeated_or_malformed_village_announcement_leaks_no_records() {
     for id in [&[SITAPUR; 8][..], &[RAMPUR; 7], &[]] {
         let mut world = World::new();
         let [local, neighbour] = [1, 2].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));

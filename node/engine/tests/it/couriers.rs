@@ -1,5 +1,5 @@
-//! Tests that couriers deliver payments to a gateway despite equivocating payers, rate limits and
-//! more payments than fit in one message.
+//! Tests that couriers (phones that carry other people's payments) deliver them to a gateway
+//! despite double-spending payers, rate limits and more payments than fit in one message.
 
 use crate::bank::{author, keys};
 use crate::world::{Over, World};
@@ -51,7 +51,7 @@ fn count_delivered(payments: usize, forks: u8, courier_knows_first: bool) -> usi
 /// Payments before the conflict are paid in full, so they take priority however many conflicting
 /// entries fill the courier's cache.
 #[test]
-fn courier_delivers_payments_preceding_equivocation() {
+fn relaying_phone_delivers_payments_made_before_double_spend() {
     for (payments, forks, first) in
         [(6, 0, true), (6, 2, false), (6, 2, true), (9, 100, false), (9, 100, true)]
     {
@@ -62,7 +62,7 @@ fn courier_delivers_payments_preceding_equivocation() {
 
 /// 150 customers pay at one stall, and then a courier visits once.
 #[test]
-fn courier_delivers_all_payments_of_busy_stall() {
+fn relaying_phone_delivers_all_payments_of_busy_shop() {
     let mut world = World::new();
     let stall = world.add(2, 0);
     for seed in 10..160 {
@@ -111,9 +111,10 @@ fn rate_limited_link_eventually_delivers_all_receipts() {
     assert_eq!(held(&world, gateway), 1_500);
 }
 
-/// An entry that is only in the cache is delivered, whichever end opens the session.
+/// An entry that is only in the best-effort cache is delivered, whichever end opens the sync
+/// session.
 #[test]
-fn disputed_payment_syncs_despite_equal_cores() {
+fn cached_disputed_payment_syncs_despite_equal_digests() {
     for gateway_opens in [false, true] {
         let mut world = World::new();
         let clone = world.add(CHEAT, 10_000);
@@ -137,8 +138,8 @@ fn disputed_payment_syncs_despite_equal_cores() {
     }
 }
 
-/// Gives `payee` `count` payments at sequence numbers that the bank has already decided without
-/// them. Returns a gateway that lacks them, and their ids.
+/// Gives `payee` `count` payments whose sequence numbers the bank has already processed for
+/// conflicting entries. Returns a gateway that lacks the payments, and their ids.
 fn setup_disputed_payments(
     world: &mut World,
     payee: usize,
@@ -159,9 +160,10 @@ fn setup_disputed_payments(
     (gateway, ids)
 }
 
-/// Whatever its replication scope, a payee delivers all payments to itself in one short contact.
+/// Whatever range of authors it replicates, a payee delivers all payments that it received in one
+/// short connection.
 #[test]
-fn payee_delivers_disputed_payments_in_one_contact() {
+fn payee_uploads_all_disputed_payments_in_one_connection() {
     for scope_bits in [0, 2] {
         let mut world = World::new();
         let payee = world.add_as(2, 0, Config { scope_bits, ..Config::default() });
@@ -179,7 +181,7 @@ fn payee_delivers_disputed_payments_in_one_contact() {
 /// A gateway that sends a notification starts the next session at once, so the payee's earlier
 /// pushes arrive during that session.
 #[test]
-fn earlier_pushes_are_accepted_during_session() {
+fn payments_pushed_just_before_sync_session_are_accepted() {
     let mut world = World::new();
     let payee = world.add(2, 0);
     let (gateway, ids) = setup_disputed_payments(&mut world, payee, 10, 9);
@@ -199,9 +201,9 @@ fn earlier_pushes_are_accepted_during_session() {
     assert_eq!(ids.iter().filter(|id| reported.contains(id)).count(), ids.len());
 }
 
-/// The courier holds a bulletin that is a week newer than the payment.
+/// The relaying phone holds a signed bank time (bulletin) that is a week later than the payment.
 #[test]
-fn courier_delivers_week_old_payment() {
+fn relaying_phone_delivers_week_old_payment() {
     let mut world = World::new();
     let payer = world.add(CHEAT, 10_000);
     let payee = world.add(2, 0);

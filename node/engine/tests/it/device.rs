@@ -132,7 +132,7 @@ pub struct Device {
     pub calls: u64,
     /// Number of sends that the engine has output, including those still waiting for a write.
     pub sends: usize,
-    /// Whether the device is a gateway that filters its peers.
+    /// Whether the device is a gateway that sends each peer only the records that concern it.
     pub filters: bool,
     pub is_earlier_release: bool,
 }

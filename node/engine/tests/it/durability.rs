@@ -188,7 +188,7 @@ fn relay_with_authors() -> (World, usize) {
 }
 
 #[test]
-fn full_load_rebuilds_missing_summaries() {
+fn full_load_rebuilds_missing_author_summaries() {
     let (mut world, relay) = relay_with_authors();
     let store = &mut world.devices[relay].store;
     let with = store.state.clone();
@@ -219,7 +219,7 @@ fn full_load_rebuilds_missing_summaries() {
 
 /// The completion marker is deleted before the first new summary, and written again after the last.
 #[test]
-fn summary_rebuild_writes_completion_marker_last() {
+fn author_summary_rebuild_writes_completion_marker_last() {
     let (world, relay) = relay_with_authors();
     let device = &world.devices[relay];
     let mut engine = device.store.load(&world.bank, None, &Config::default());

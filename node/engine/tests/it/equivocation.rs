@@ -25,15 +25,15 @@ fn publish_checkpoint(
     world.publish(payee, vec![checkpoint]);
 }
 
-/// Offers a new payment and returns the payee's final verdict, if any.
+/// Offers a new payment and returns the payee's final acceptance or refusal, if any.
 fn verdict(world: &mut World, payer: usize, payee: usize) -> Option<PayeeVerdict> {
     let id = world.offer_at_stall(payer, payee, 1_000);
     world.view(payee, &id).verdict
 }
 
-/// The preceding header in the offer contradicts an entry that the payee holds.
+/// The previous entry's header, sent with a payment, contradicts an entry that the payee holds.
 #[test]
-fn offered_previous_header_proves_double_spend() {
+fn previous_header_sent_with_payment_proves_double_spend() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let second = world.add_copy(first);
@@ -53,7 +53,7 @@ fn offered_previous_header_proves_double_spend() {
 /// The payee received entry 2 with the header of entry 1. That header links to a different entry 0
 /// from the one that the clone now offers.
 #[test]
-fn stored_previous_header_proves_double_spend() {
+fn header_stored_with_earlier_payment_proves_double_spend() {
     for settled in [false, true] {
         let mut world = World::new();
         let first = world.add(CHEAT, 10_000);
@@ -72,9 +72,10 @@ fn stored_previous_header_proves_double_spend() {
     }
 }
 
-/// The bank has decided a different entry 0 from the one that the payee's stored header 1 links to.
+/// The bank has processed a different entry 0 from the one that the payee's stored header 1 links
+/// to.
 #[test]
-fn payment_after_contradicted_header_is_not_accepted() {
+fn payment_following_header_contradicted_by_bank_is_not_accepted() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [friend, payee] = [2, 3].map(|seed| world.add(seed, 0));
@@ -100,8 +101,9 @@ fn settled_sequence_number_cannot_be_reused() {
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// A clone pays with entry 0, and the bank then decides `decided` conflicting entries that spend
-/// nothing. Returns whether a courier holding that checkpoint still delivers the payment.
+/// A cloned device pays with entry 0, and the bank then processes `decided` conflicting entries
+/// that spend nothing. Returns whether a relaying phone that holds the resulting checkpoint still
+/// delivers the payment.
 fn disputed_payment_arrives(decided: u32) -> bool {
     let mut world = World::new();
     let clone = world.add(CHEAT, 10_000);
@@ -120,14 +122,14 @@ fn disputed_payment_arrives(decided: u32) -> bool {
 }
 
 #[test]
-fn checkpoint_does_not_discard_disputed_payment() {
+fn disputed_payment_is_relayed_despite_conflicting_bank_checkpoint() {
     assert_eq!([64, 65].map(disputed_payment_arrives), [true; 2]);
 }
 
 /// Like [`settled_sequence_number_cannot_be_reused`], one entry later: the checkpoint lists another
 /// entry in place of the payment's predecessor.
 #[test]
-fn predecessor_conflicting_with_checkpoint_is_not_accepted() {
+fn payment_whose_predecessor_contradicts_checkpoint_is_not_accepted() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));
@@ -139,10 +141,10 @@ fn predecessor_conflicting_with_checkpoint_is_not_accepted() {
     assert_ne!(verdict(&mut world, second, payee), Some(PayeeVerdict::Accepted));
 }
 
-/// The payment's predecessor directly follows the checkpoint's last decided entry (its frontier),
-/// but links to a different hash.
+/// The payment's predecessor directly follows the last entry that the bank's checkpoint covers, but
+/// links to a different hash.
 #[test]
-fn previous_header_must_link_to_checkpoint_frontier() {
+fn payment_must_chain_to_last_entry_processed_by_bank() {
     let mut world = World::new();
     let first = world.add(CHEAT, 10_000);
     let [shop, friend, payee] = [2, 3, 4].map(|seed| world.add(seed, 0));

@@ -73,7 +73,7 @@ fn double_spend_proof_spreads_and_stops_clones() {
 }
 
 #[test]
-fn proof_derived_from_gossip_is_gossiped() {
+fn double_spend_proof_derived_from_gossip_is_gossiped() {
     let mut world = World::new();
     let (cheat, middle, witness) = (world.add(1, 10_000), world.add(2, 0), world.add(3, 0));
     world.connect(middle, witness, Over::Gossip);
@@ -108,7 +108,7 @@ fn payee_refuses_conflicting_second_payment() {
 }
 
 #[test]
-fn restored_backup_stops_on_seeing_newer_entry() {
+fn restored_backup_stops_signing_on_seeing_newer_own_entry() {
     // The backup learns of the newer entry either directly or from a checkpoint.
     for by_checkpoint in [false, true] {
         let mut world = World::new();
@@ -137,7 +137,7 @@ fn restored_backup_stops_on_seeing_newer_entry() {
 }
 
 #[test]
-fn unrelayed_entry_with_own_key_stops_signing() {
+fn unknown_entry_under_own_key_stops_signing_even_if_unrelayed() {
     let mut world = World::new();
     let device = world.add(1, 10_000);
     let beyond = chain(&world, 1, 60, 7).remove(59);
@@ -166,7 +166,7 @@ fn stored_entry_missing_from_log_stops_signing() {
 }
 
 #[test]
-fn uncertified_flood_is_not_relayed() {
+fn entry_flood_from_uncertified_key_is_not_relayed() {
     let mut world = World::new();
     let relays = [world.add_relay(), world.add_relay()];
     world.connect(relays[0], relays[1], Over::Link);
@@ -190,7 +190,7 @@ fn uncertified_flood_is_not_relayed() {
 }
 
 #[test]
-fn certified_flood_is_capped_per_author() {
+fn entry_flood_from_certified_key_is_capped_per_author() {
     let mut world = World::new();
     let relays = [world.add_relay(), world.add_relay()];
     world.connect(relays[0], relays[1], Over::Link);
@@ -221,7 +221,7 @@ fn certified_flood_is_capped_per_author() {
 }
 
 #[test]
-fn equivocation_beyond_relay_window_yields_proof() {
+fn conflicting_entries_beyond_relay_limit_still_prove_double_spend() {
     let mut world = World::new();
     let relays = [world.add_relay(), world.add_relay()];
     world.connect(relays[0], relays[1], Over::Link);
@@ -237,7 +237,7 @@ fn equivocation_beyond_relay_window_yields_proof() {
 }
 
 #[test]
-fn gateway_reports_unrelayed_entries_to_bank() {
+fn gateway_passes_entries_beyond_relay_limit_to_bank() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     world.publish(gateway, world.records(9, 100_000));

@@ -42,7 +42,8 @@ fn only_exempt_peers_get_other_customers_records() {
         }
         world.connect(peer, gateway, Over::Gossip);
         world.pass(60);
-        // This new customer must not leak to a filtered peer through sync, pushes or gossip.
+        // This new customer's records must not leak to a restricted peer through sync, pushes or
+        // gossip.
         world.add_customers(gateway, 100..101, false);
         world.pass(700);
         let expected = if gets_all { OTHERS + 2 } else { 1 + usize::from(is_customer) };
@@ -54,7 +55,7 @@ fn only_exempt_peers_get_other_customers_records() {
 }
 
 #[test]
-fn wide_sync_scope_does_not_bypass_filter() {
+fn requesting_wide_author_range_does_not_bypass_access_control() {
     let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
     let stranger = world.add_as(9, 0, Config { scope_bits: 1, ..Config::default() });
     world.connect(gateway, stranger, Over::Link);
@@ -63,7 +64,7 @@ fn wide_sync_scope_does_not_bypass_filter() {
 }
 
 #[test]
-fn listed_archive_node_gets_everything() {
+fn configured_archive_node_receives_all_records() {
     let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let archive = world.add_relay();
     let link = world.connect(archive, gateway, Over::Gossip);
@@ -146,7 +147,7 @@ fn interbank_payment_is_queued_until_recipient_connects() {
 }
 
 #[test]
-fn hub_gets_user_grants_once_registered() {
+fn hub_receives_its_users_grants_once_registered() {
     let (mut world, gateway) = gateway_with_customers(FullSync::Listed);
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());
@@ -165,7 +166,7 @@ fn hub_gets_user_grants_once_registered() {
 }
 
 #[test]
-fn earlier_release_hub_syncs_fully_once_registered() {
+fn hub_on_older_release_receives_all_records_once_registered() {
     let (mut world, gateway) = gateway_with_customers(FullSync::Customers);
     let config = Config { is_box: true, ..Config::default() };
     let village_box = world.add_with(Some(200), config, Default::default());

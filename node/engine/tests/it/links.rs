@@ -140,7 +140,7 @@ fn connection_flood_does_not_lock_out_payee() {
 }
 
 #[test]
-fn unauthenticated_peer_gets_entries_rate_limited() {
+fn entries_sent_to_unauthenticated_peer_are_rate_limited() {
     let mut world = World::new();
     let device = world.add(1, 0);
     let prover = world.add(2, 0);
@@ -191,8 +191,8 @@ fn sync_comparisons_are_rate_limited_per_peer() {
     let device = world.add(1, 0);
     world.publish(device, (50..250).map(|seed| world.grant(seed, 0, 0)).collect());
     let core = world.devices[device].engine.replica().core_len() as u64;
-    // Each response scans every author and bank record, and produces 28 and 8 reconciliation
-    // symbols for them.
+    // Each response scans every author and bank record, and produces 28 set-reconciliation symbols
+    // for the authors and 8 for the bank records.
     let banks = world.devices[device].engine.replica().head_elements().count() as u64;
     let share = |scans| scans * SCAN_AUTHORS_MIN / (core + 28 + banks + 8);
     let about = |share: u64, count: u64| (share - 2..=share + 2).contains(&count);
@@ -295,7 +295,7 @@ fn request_awaits_payment_until_paid_or_expired() {
     assert!(!awaits(&world, payee, request.expires), "accepted");
 }
 
-/// Receipts are not in the replicated core, so drivers use `awaits_answer` to decide whether to
+/// Receipts are not covered by the sync digest, so drivers use `awaits_answer` to decide whether to
 /// connect to peers with an equal digest.
 #[test]
 fn lost_receipt_is_fetched_despite_equal_digests() {

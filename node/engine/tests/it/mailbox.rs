@@ -63,7 +63,8 @@ fn letters(world: &World) -> usize {
     world.devices[BOX].store.state.keys().filter(|key| key.starts_with(b"letter/")).count()
 }
 
-/// Has a courier deliver the bank's `answers` to the hub, and returns the parcel that it collects.
+/// Has a phone deliver the bank's `answers` to the hub, and returns the bundle (parcel) that it
+/// collects for the bank.
 fn exchange_parcel(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
     let link = connect_to_box(world, courier);
     parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
@@ -85,7 +86,7 @@ fn count_kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
 }
 
 #[test]
-fn hub_payment_is_invisible_to_third_wallet() {
+fn payment_through_hub_is_invisible_to_other_wallets() {
     let mut world = village(3);
     for page in [PAYER, PAYEE, THIRD] {
         connect_to_box(&mut world, page);
@@ -133,7 +134,7 @@ fn offline_payee_gets_settled_payment_from_hub() {
 }
 
 #[test]
-fn catch_up_cost_is_independent_of_other_payments() {
+fn wallet_catch_up_traffic_is_independent_of_others_payments() {
     let cost = |others: usize| {
         let mut world = village(22);
         let links: Vec<LinkId> = (3..=12).map(|page| connect_to_box(&mut world, page)).collect();
@@ -183,7 +184,7 @@ fn payment_between_hubs_uses_backward_compatible_messages() {
 }
 
 #[test]
-fn web_wallets_trade_with_hub_and_standalone_node() {
+fn web_wallets_exchange_payments_with_hub_and_standalone_node() {
     let mut world = village(2);
     let device = world.add(9, LIMIT);
     world.publish(BOX, world.records(200, LIMIT));
@@ -200,7 +201,7 @@ fn web_wallets_trade_with_hub_and_standalone_node() {
 }
 
 #[test]
-fn unaddressed_payments_are_capped() {
+fn hub_caps_stored_payments_with_unknown_payee() {
     let mut world = village(2);
     for seed in 10..20 {
         let device = world.add(seed, LIMIT);
@@ -236,7 +237,7 @@ fn freeze_of_unknown_author_reaches_web_wallet() {
 }
 
 #[test]
-fn unauthorised_wallets_get_no_payments_or_parcels() {
+fn unauthorised_wallets_get_no_payments_or_upload_bundles() {
     let mut world = village(3);
     let stranger =
         world.add_with(Some(77), Config { scope_bits: 64, ..Config::default() }, <_>::default());
@@ -257,7 +258,7 @@ fn unauthorised_wallets_get_no_payments_or_parcels() {
 }
 
 #[test]
-fn courier_round_trip_settles_100_payments() {
+fn one_trip_between_hub_and_bank_settles_100_payments() {
     let mut world = village(21);
     let courier = 21;
     (1..=20).for_each(|page| _ = connect_to_box(&mut world, page));
@@ -272,7 +273,8 @@ fn courier_round_trip_settles_100_payments() {
     assert!(parcel.items.iter().map(Vec::len).sum::<usize>() < 55_000);
     assert_eq!(world.entries_stored(courier), 0, "it merges nothing");
 
-    // Neither a lost parcel nor a forged response changes the next parcel.
+    // Neither a lost bundle (parcel) for the bank nor a forged response changes the hub's next
+    // bundle.
     world.crash(BOX);
     let mut forged = world.bank.checkpoint(author(1), 9, Some((0, paid[0].2)), &[]);
     *forged.last_mut().unwrap() ^= 1;
@@ -309,7 +311,7 @@ fn courier_round_trip_settles_100_payments() {
 }
 
 #[test]
-fn parcel_includes_direct_payment_and_receipt() {
+fn bundle_for_bank_includes_direct_payment_and_receipt() {
     let mut world = village(3);
     world.pay_at_stall(PAYER, PAYEE, 300);
     visit_box(&mut world, PAYEE);
@@ -318,7 +320,7 @@ fn parcel_includes_direct_payment_and_receipt() {
 }
 
 #[test]
-fn parcel_includes_refusal_until_payment_is_returned() {
+fn bundle_for_bank_includes_refusal_until_payment_is_returned() {
     for is_before_outcome in [true, false] {
         let mut world = village(3);
         let request = world.request(PAYEE, 300);
@@ -341,7 +343,7 @@ fn parcel_includes_refusal_until_payment_is_returned() {
 }
 
 #[test]
-fn parcel_requests_idle_user_grants_after_restart() {
+fn bundle_for_bank_requests_idle_users_grants_after_restart() {
     let mut world = village(3);
     visit_box(&mut world, PAYER);
     let asks = |world: &mut World| {
@@ -354,7 +356,7 @@ fn parcel_requests_idle_user_grants_after_restart() {
 }
 
 #[test]
-fn courier_wallet_brings_bank_freezes_to_hub() {
+fn wallet_relays_freezes_from_bank_to_hub() {
     let mut world = village(2);
     let gateway = world.add_gateway();
     world

@@ -76,7 +76,7 @@ fn hub_forwards_payer_name_encrypted() {
 }
 
 #[test]
-fn erasure_deletes_legacy_named_grant() {
+fn data_erasure_deletes_legacy_grant_containing_name() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);
@@ -92,7 +92,7 @@ fn erasure_deletes_legacy_named_grant() {
 }
 
 #[test]
-fn erasure_keeps_freeze_in_effect() {
+fn data_erasure_keeps_freeze_in_effect() {
     let mut world = World::new();
     let gateway = world.add_gateway();
     let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);

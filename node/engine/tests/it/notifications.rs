@@ -1,4 +1,5 @@
-//! Tests of a gateway's notifications to a payee about payments that the bank has already decided.
+//! Tests of a gateway's notifications to a payee about payments that the bank has already
+//! processed.
 
 use crate::bank::author;
 use crate::world::{Over, World};
@@ -73,7 +74,7 @@ impl OfflinePayee {
 }
 
 #[test]
-fn offline_payee_records_outcomes_without_signing() {
+fn notified_payee_records_bank_outcomes_without_signing_receipts() {
     for (outcome, word) in [
         (Outcome::Settled, "settled"),
         (Outcome::Contested, "contested"),
@@ -98,7 +99,7 @@ fn offline_payee_records_outcomes_without_signing() {
             assert_eq!(away.confirmed_batches(link), 0, "it has not said that it has them");
             away.world.pass(3);
             assert_eq!(away.confirmed_batches(link), 1);
-            // The payee signs no verdict after a restart either.
+            // The payee signs no receipt after a restart either.
             away.world.crash(away.payee);
             away.world.connect(away.payee, away.gateway, Over::Gossip);
             away.world.pass(60);
@@ -140,7 +141,7 @@ fn notification_requires_idle_synced_link() {
 }
 
 #[test]
-fn notified_payment_marks_request_paid() {
+fn settlement_notification_marks_request_as_paid() {
     let mut away = OfflinePayee::new();
     let request = away.world.request(away.payee, 5);
     let id = away.world.pay(away.payer, &request);
@@ -155,7 +156,7 @@ fn notified_payment_marks_request_paid() {
 }
 
 #[test]
-fn notification_applies_despite_newer_checkpoint() {
+fn settlement_notification_applies_despite_newer_bank_checkpoint() {
     let mut away = OfflinePayee::new();
     let ids = away.pay(2);
     let items = away.notification(&ids, Outcome::Settled, &[0]);
@@ -190,7 +191,7 @@ fn settled_payment_of_withdrawn_request_is_refused() {
 
 /// Two customers pay the same request while the shop's phone is off.
 #[test]
-fn second_settled_payment_of_request_is_kept() {
+fn payee_keeps_second_settled_payment_of_same_request() {
     let mut away = OfflinePayee::new();
     let other = away.world.add(7, 10_000);
     let request = away.world.request(away.payee, 40);

@@ -13,7 +13,7 @@ use hundi_ledger::record::checkpoint::{LiveGrant, Name, Outcome, marked_lacking,
 use hundi_ledger::replica::Key;
 
 #[test]
-fn undecided_payment_expires_by_bank_time() {
+fn unsettled_payment_expires_by_bank_clock() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.publish(payer, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
@@ -25,7 +25,7 @@ fn undecided_payment_expires_by_bank_time() {
 }
 
 #[test]
-fn late_outcome_overrides_expiry() {
+fn late_bank_outcome_overrides_payment_expiry() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
@@ -40,12 +40,12 @@ fn late_outcome_overrides_expiry() {
 }
 
 #[test]
-fn unlisted_payment_is_not_assumed_settled() {
+fn payment_missing_from_checkpoint_is_not_assumed_settled() {
     let (mut world, payer, payee) = pair(Over::Link);
     let id = world.paid(payer, payee, 1_000);
     world.cut_all();
-    // The checkpoint's frontier is a later entry, and the payee cannot tell whether its payment is
-    // on that chain.
+    // The checkpoint covers the log up to a later entry, but the payee cannot tell whether its
+    // payment is on that hash chain.
     let elsewhere = Hash([9; 32]);
     world.publish(payee, vec![world.bank.checkpoint(author(1), 1, Some((5, elsewhere)), &[])]);
     assert_eq!(world.word(payee, &id), "received");
@@ -54,7 +54,7 @@ fn unlisted_payment_is_not_assumed_settled() {
     assert!(world.devices[payee].store.items.contains_key(&key), "kept and pushed as evidence");
 }
 
-/// A bank restored from a backup signs newer checkpoints that decide fewer entries.
+/// A bank restored from a backup signs newer checkpoints that cover fewer entries.
 #[test]
 fn entry_is_pushed_again_after_checkpoint_rollback() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -145,7 +145,7 @@ fn offline_payee_learns_of_settlement_from_payer() {
     world.run();
     assert_eq!(world.word(payee, &id), "settled");
     assert_eq!(world.balance(payee).received_settled, amount(1_000));
-    // The payer deletes the entry once bank time passes the claim period.
+    // The payer deletes the entry once the bank's clock passes the claim deadline.
     let key = Key::entry(author(1), id);
     assert!(world.devices[payer].store.items.contains_key(&key));
     world.publish(payer, vec![world.bank.bulletin(1, crate::bank::START + 30 * 24 * 3600)]);
@@ -187,7 +187,8 @@ fn refusal_is_kept_until_bank_returns_payment() {
 }
 
 /// A bank restored from a backup has the checkpoint that settled a payment, but not the payment.
-/// Relays do not carry decided entries, so the payee resubmits it until a checkpoint lists it.
+/// Relays drop entries that the bank has processed, so the payee resubmits it until a checkpoint
+/// lists it.
 #[test]
 fn payee_resubmits_payment_that_bank_reports_missing() {
     let (mut world, payer, payee) = pair(Over::Link);
@@ -223,7 +224,7 @@ fn payee_resubmits_payment_that_bank_reports_missing() {
 
 /// A bank restored from a backup signs a newer checkpoint that omits the settled payment.
 #[test]
-fn lost_settled_payment_is_resent_even_after_restart() {
+fn settled_payment_lost_by_bank_is_resent_even_after_restart() {
     for starts in [false, true] {
         let (mut world, payer, payee) = pair(Over::Link);
         let id = world.paid(payer, payee, 1_000);

@@ -102,7 +102,7 @@ fn reported_maximum_payment_is_exact() {
 }
 
 #[test]
-fn first_part_waits_for_second() {
+fn split_payment_is_not_accepted_until_both_parts_arrive() {
     for order in [[0, 1], [1, 0]] {
         let (mut world, _, parts) = undelivered_payment();
         deliver_part(&mut world, &parts[order[0]]);
@@ -115,7 +115,7 @@ fn first_part_waits_for_second() {
 }
 
 #[test]
-fn settled_parts_pay_request_without_verdict() {
+fn already_settled_split_payment_pays_request_without_receipt() {
     let (mut world, request, parts) = undelivered_payment();
     world.pass(2 * 3_600);
     settle(&mut world, parts, &parts);
@@ -125,7 +125,7 @@ fn settled_parts_pay_request_without_verdict() {
 }
 
 #[test]
-fn withdrawal_between_parts_refuses_all() {
+fn cancelling_request_during_split_payment_refuses_all_parts() {
     let (mut world, request, parts) = undelivered_payment();
     deliver_part(&mut world, &parts[0]);
     assert_eq!(withdraw(&mut world, &request), None);
@@ -141,7 +141,7 @@ fn withdrawal_between_parts_refuses_all() {
 }
 
 #[test]
-fn single_settled_part_leaves_request_unpaid() {
+fn partly_settled_split_payment_leaves_request_unpaid() {
     let mut world = renewal_world();
     let request = world.try_request(1, None, false).unwrap();
     let id =
@@ -153,7 +153,7 @@ fn single_settled_part_leaves_request_unpaid() {
 }
 
 #[test]
-fn incomplete_payment_is_refused_on_expiry() {
+fn incomplete_split_payment_is_refused_when_request_expires() {
     let (mut world, _, parts) = undelivered_payment();
     deliver_part(&mut world, &parts[0]);
     world.pass(3_700);
@@ -163,7 +163,7 @@ fn incomplete_payment_is_refused_on_expiry() {
 }
 
 #[test]
-fn competing_full_payment_refuses_incomplete_parts() {
+fn incomplete_split_payment_is_refused_once_another_payer_pays() {
     let (mut world, request, parts) = undelivered_payment();
     let other = world.add(3, 10_000);
     deliver_part(&mut world, &parts[0]);
@@ -176,7 +176,7 @@ fn competing_full_payment_refuses_incomplete_parts() {
 
 /// A clone of the payer's phone has spent the second grant, and the payee has seen that payment.
 #[test]
-fn double_spent_part_refuses_all_parts() {
+fn split_payment_with_double_spent_part_is_refused_entirely() {
     let mut world = renewal_world();
     let copy = world.add_copy(0);
     let (request, other) = (world.request(1, 800), world.request(1, 700));
@@ -190,7 +190,7 @@ fn double_spent_part_refuses_all_parts() {
 }
 
 #[test]
-fn parts_with_wrong_total_are_refused_immediately() {
+fn split_payment_with_wrong_total_is_refused_immediately() {
     let mut world = renewal_world();
     let request = world.request(1, 900);
     let id = world.pay(0, &PaymentRequest { amount: Some(amount(800)), ..request });
@@ -199,7 +199,7 @@ fn parts_with_wrong_total_are_refused_immediately() {
 }
 
 #[test]
-fn payment_to_earlier_release_is_not_split() {
+fn payment_to_payee_on_older_release_is_not_split() {
     let mut world = renewal_world();
     for request in [RequestId([7; 8]), RequestId([7; 8]).standing()] {
         let request = PaymentRequest { request, ..world.request(1, 800) };
@@ -221,7 +221,7 @@ fn reusable_request_accepts_split_payments() {
 }
 
 #[test]
-fn payment_cap_applies_to_total_of_parts() {
+fn per_payment_cap_applies_to_split_payment_total() {
     let mut world = World::new();
     let (phone, _) = (world.add(PHONE, 0), world.add(2, 0));
     let mut grant = world.bank.grant(author(PHONE), crate::bank::sealing(PHONE), 1, 1_000);
@@ -234,7 +234,7 @@ fn payment_cap_applies_to_total_of_parts() {
 }
 
 #[test]
-fn refund_spans_payment_parts() {
+fn refund_can_span_parts_of_split_payment() {
     let (mut world, _, [id, _]) = undelivered_payment();
     world.meet(0, 1, 60);
     let refund = |world: &mut World, sum: Option<u64>, returned| {

@@ -70,7 +70,7 @@ fn consecutive_payments_get_consecutive_sequence_numbers() {
 }
 
 #[test]
-fn payment_reaches_payee_through_courier() {
+fn payment_reaches_payee_through_relaying_phone() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -91,7 +91,7 @@ fn payment_reaches_payee_through_courier() {
 }
 
 #[test]
-fn receipt_syncs_despite_equal_cores() {
+fn receipt_syncs_despite_equal_digests() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -247,7 +247,7 @@ fn interbank_refund_requires_offline_limit() {
 }
 
 #[test]
-fn early_payment_waits_and_frozen_payer_is_refused() {
+fn payment_before_grant_start_waits_and_frozen_payer_is_refused() {
     let mut world = World::new();
     let payer = world.add(1, 10_000);
     let payee = world.add(2, 0);
@@ -341,8 +341,8 @@ fn full_pending_queue_admits_new_payment() {
     assert_eq!(world.word(honest, &id), "received");
 }
 
-/// A busy stall issues more requests in a week than the table holds, so paid and expired ones are
-/// evicted.
+/// A busy shop issues more payment requests in a week than the table holds, so paid and expired
+/// ones are evicted.
 #[test]
 fn full_request_table_evicts_paid_and_expired() {
     let (mut world, payer, payee) = pair(Over::Link);

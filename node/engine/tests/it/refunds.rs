@@ -48,7 +48,7 @@ fn refused_refund_can_be_reissued() {
 
 /// Both phones track the refunded total, and a retry with an outdated total does not refund twice.
 #[test]
-fn partial_refunds_accumulate_and_retries_fail() {
+fn partial_refunds_accumulate_and_retry_cannot_refund_twice() {
     for limit in [0, 5_000] {
         let mut world = World::new();
         let (payer, shop) = (world.add(1, 10_000), world.add(2, limit));

@@ -1,5 +1,5 @@
-//! Tests of renewal and recall of a standing offline limit, which consists of two grants (halves)
-//! that a phone spends in turn.
+//! Tests of renewing an offline limit, and of returning its unspent funds to the account. The limit
+//! consists of two grants (halves) that a phone spends in turn.
 
 use crate::bank::{START, amount, author, sealing};
 use crate::world::World;
@@ -28,8 +28,8 @@ fn half(world: &World, serial: u16, at: u32, first_sequence: u32) -> Vec<u8> {
     world.bank.granted(grant)
 }
 
-/// Creates a phone with both half grants (device 0), a payee that holds them too (1), and an empty
-/// relay (2).
+/// Creates a phone with both grants of its offline limit (device 0), a payee that holds them too
+/// (1), and an empty relay (2).
 pub(crate) fn renewal_world() -> World {
     let mut world = World::new();
     let (phone, payee) = (world.add(PHONE, 0), world.add(2, 0));
@@ -48,7 +48,7 @@ pub(crate) fn remaining_limits(world: &World) -> Vec<(u16, u64)> {
     balance.grants.iter().map(|grant| (grant.serial.0, grant.left.minor())).collect()
 }
 
-/// Returns the sequence number, grant serial and id of each grant request that the phone has
+/// Returns the sequence number, grant serial number and id of each grant request that the phone has
 /// signed, oldest first.
 fn grant_requests(world: &World) -> Vec<(u32, u16, Hash)> {
     let device = &world.devices[0];
@@ -73,7 +73,7 @@ fn older_grant_is_spent_first() {
 }
 
 #[test]
-fn unanswered_renewal_does_not_repeat_or_block_paying() {
+fn pending_limit_renewal_is_not_repeated_and_allows_paying() {
     let mut world = renewal_world();
     world.meet(0, 2, 60);
     assert_eq!(grant_requests(&world), [], "the newer half is young");
@@ -117,8 +117,8 @@ fn renewed_grant_arrives_later_through_relay() {
     assert!(matches!(grant_requests(&world)[..], [_, (1, 3, _)]));
 }
 
-/// Builds a checkpoint that decides the log up to `last`, with the total spent under each grant
-/// serial.
+/// Builds a bank checkpoint that covers the log up to `last`, with the total spent under each
+/// grant.
 fn checkpoint_up_to(
     world: &World,
     number: u32,
@@ -170,7 +170,7 @@ fn fast_clock_does_not_flood_grant_requests() {
 /// The next grant was already in transit when the owner closed the limit. The phone must not renew
 /// under it.
 #[test]
-fn closed_limit_is_not_renewed() {
+fn offline_limit_ended_by_owner_is_not_renewed() {
     let mut world = renewal_world();
     world.pass(u64::from(13 * HOUR));
     world.meet(0, 2, 60);
@@ -195,10 +195,10 @@ fn closed_limit_is_not_renewed() {
     assert_eq!(grant_requests(&world).len(), 2);
 }
 
-/// The bank issued a grant manually, and then set a slightly higher standing limit. The manual
+/// The bank issued a grant manually, and then set a slightly higher self-renewing limit. The manual
 /// grant stays spendable.
 #[test]
-fn manual_grant_stays_usable_beside_standing_limit() {
+fn manual_grant_stays_usable_beside_self_renewing_limit() {
     let mut world = World::new();
     let (phone, payee) = (world.add(PHONE, 0), world.add(2, 0));
     world.add_relay();
@@ -224,7 +224,7 @@ fn recall(world: &mut World, minor: u64) -> Result<Vec<Hash>, PayError> {
 }
 
 #[test]
-fn recall_is_idempotent_and_uses_older_grant() {
+fn returning_offline_funds_is_idempotent_and_uses_older_grant() {
     let mut world = renewal_world();
     let first = recall(&mut world, 300).unwrap();
     assert_eq!((first.len(), remaining_limits(&world)), (1, vec![(1, 200), (2, 500)]));
@@ -239,7 +239,7 @@ fn recall_is_idempotent_and_uses_older_grant() {
 }
 
 #[test]
-fn recall_above_limit_signs_nothing() {
+fn returning_more_than_offline_limit_signs_nothing() {
     let mut world = renewal_world();
     assert_eq!(recall(&mut world, 1_001), Err(PayError::Limit { left: amount(1_000) }));
     assert_eq!(remaining_limits(&world), [(1, 500), (2, 500)]);
@@ -247,7 +247,7 @@ fn recall_above_limit_signs_nothing() {
 }
 
 #[test]
-fn remainder_is_spendable_offline_after_recall() {
+fn remainder_is_spendable_after_returning_some_offline_funds() {
     let mut world = renewal_world();
     let recalled = recall(&mut world, 600).unwrap();
     let request = world.request(1, 400);
@@ -259,7 +259,7 @@ fn remainder_is_spendable_offline_after_recall() {
 }
 
 #[test]
-fn pending_recall_defers_renewal() {
+fn pending_return_of_offline_funds_defers_limit_renewal() {
     let mut world = renewal_world();
     let gateway = world.add_gateway();
     recall(&mut world, 1_000).unwrap();
@@ -268,7 +268,7 @@ fn pending_recall_defers_renewal() {
 }
 
 #[test]
-fn detected_clone_cannot_recall() {
+fn cloned_device_cannot_return_offline_funds() {
     let mut world = renewal_world();
     let copy = world.add_copy(0);
     let request = world.request(1, 100);

@@ -1,5 +1,5 @@
-//! Tests of the deletion of expired receipts, guest authors and grants, and of eviction from a full
-//! village.
+//! Tests of the deletion of expired receipts, inactive authors and grants, and of eviction from a
+//! node that holds too many authors.
 
 use crate::bank::{ELSEWHERE, START, author};
 use crate::boundary::{RAMPUR, join, phone, records};
@@ -18,8 +18,8 @@ fn receipts(world: &World, device: usize) -> usize {
     world.devices[device].store.items.keys().filter(|it| matches!(it, Key::Receipt(..))).count()
 }
 
-/// Advances time by `days`. After each day the device gets a bulletin and, if `is_connected`, a
-/// checkpoint.
+/// Advances time by `days`. After each day the device gets the bank's signed time (a bulletin) and,
+/// if `is_connected`, a checkpoint.
 fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
     for _ in 0..days {
         world.pass(DAY);
@@ -32,7 +32,7 @@ fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
 }
 
 /// Creates two relaying phones that hold a shop's receipt for a settled payment. The shop has no
-/// offline limit, so it is a guest.
+/// offline limit, so its records are retained only temporarily.
 fn market(village: u8) -> (World, [usize; 2]) {
     let mut world = World::new();
     let [payer, shop, one, other] = [(1, 1_000), (SHOP, 0), (3, 1_000), (4, 1_000)]
@@ -47,7 +47,7 @@ fn market(village: u8) -> (World, [usize; 2]) {
 }
 
 #[test]
-fn expired_receipt_and_guest_stay_deleted_after_restart() {
+fn expired_receipt_and_inactive_author_stay_deleted_after_restart() {
     let (mut world, [carrier, neighbour]) = market(RAMPUR);
     pass_days(&mut world, 3, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
@@ -73,7 +73,7 @@ fn expired_receipt_and_guest_stay_deleted_after_restart() {
 }
 
 #[test]
-fn village_state_rows_are_safe_to_downgrade() {
+fn stored_retention_state_is_safe_for_older_releases() {
     let [without, within] = [0, RAMPUR].map(|village| {
         let (mut world, [carrier, _]) = market(village);
         let mut keys = BTreeSet::new();
@@ -88,7 +88,7 @@ fn village_state_rows_are_safe_to_downgrade() {
 }
 
 #[test]
-fn receipt_expiry_requires_village_and_bank_time() {
+fn receipts_expire_only_within_village_and_by_bank_clock() {
     let (mut world, [carrier, _]) = market(0);
     pass_days(&mut world, 5, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
@@ -103,7 +103,7 @@ fn receipt_expiry_requires_village_and_bank_time() {
 }
 
 #[test]
-fn other_banks_time_does_not_expire_receipts() {
+fn clock_of_another_bank_does_not_expire_receipts() {
     let (mut world, [carrier, _]) = market(RAMPUR);
     pass_days(&mut world, 1, carrier, true);
     let (other, ahead) = (author(ELSEWHERE).bank, world.now() + 50 * DAY as u32);
@@ -117,7 +117,7 @@ fn other_banks_time_does_not_expire_receipts() {
 }
 
 #[test]
-fn receipt_is_kept_until_checkpoints_arrive() {
+fn old_receipt_is_kept_until_bank_checkpoints_arrive() {
     let (mut world, [carrier, _]) = market(RAMPUR);
     pass_days(&mut world, 3, carrier, false);
     world.crash(carrier);
@@ -160,7 +160,7 @@ fn gateway_queues_receipt_for_bank_then_expires_it() {
 }
 
 #[test]
-fn visitor_grant_subscription_expires_after_one_day() {
+fn subscription_to_visitors_grants_expires_after_one_day() {
     let mut world = World::new();
     let gateway = world.add_filtering_gateway(1, FullSync::Listed);
     world.publish(gateway, [records(&world, 1, 1_000), records(&world, SHOP, 0)].concat());
@@ -200,7 +200,7 @@ fn batched_grant_expiry_resumes_after_restart() {
 
 #[test]
 #[ignore = "long: a full village"]
-fn full_village_evicts_only_idle_authors() {
+fn node_at_author_limit_evicts_only_idle_authors() {
     let mut world = World::new();
     let [payer, shop, carrier] = [1, SHOP, 3].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));
     world.pay_at_stall(payer, shop, 100);

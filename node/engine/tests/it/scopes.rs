@@ -16,7 +16,7 @@ fn scoped_config() -> Config {
 }
 
 #[test]
-fn scoped_devices_pay_each_other() {
+fn devices_with_sharded_replicas_can_pay_each_other() {
     let mut paid = 0;
     for seeds in [[1, 2], [3, 4], [5, 6], [7, 8], [9, 10]] {
         let mut world = World::new();
@@ -40,7 +40,8 @@ fn scoped_devices_pay_each_other() {
                 assert_eq!(world.word(device, id), "received", "{seeds:?}");
             }
         }
-        // The entries reach the unscoped relay in this sync session or the next.
+        // The entries reach the relay, which replicates all authors, in this sync session or the
+        // next.
         world.pass(60);
         assert_eq!(world.devices[relay].engine.status().entries, 3, "{seeds:?}");
         world.crash(payee);
@@ -64,10 +65,10 @@ fn scoped_devices_pay_each_other() {
     assert!(paid >= 2, "some payers lie outside the scope of their payee");
 }
 
-/// A device verifies, caches and cross-checks entries from outside its scope, and accepts them for
-/// gossip only after verification.
+/// A device verifies, caches and cross-checks entries of authors outside the range that it
+/// replicates, and accepts them for gossip only after verification.
 #[test]
-fn out_of_scope_entries_are_verified_and_cached() {
+fn entries_outside_own_shard_are_verified_and_cached() {
     let mut world = World::new();
     let phone = world.add_as(2, 0, scoped_config());
     let replica = world.devices[phone].engine.replica();
@@ -86,9 +87,10 @@ fn out_of_scope_entries_are_verified_and_cached() {
     assert!(world.holds_proof(phone, &author(outside)));
 }
 
-/// A scoped peer can be in sync without holding payments from outside its scope.
+/// A peer that replicates only a range of authors can be in sync without holding payments from
+/// outside that range.
 #[test]
-fn peer_counts_as_carrier_only_within_scope() {
+fn peer_counts_as_holding_payment_only_within_its_shard() {
     let mut world = World::new();
     let phone = world.add_as(2, 0, scoped_config());
     let payee = world.add(3, 0);
@@ -104,10 +106,10 @@ fn peer_counts_as_carrier_only_within_scope() {
     }
 }
 
-/// Out-of-scope payers and frozen authors survive a restart, including a full load in any item
-/// order.
+/// Payers and frozen authors outside the replicated range survive a restart, including a full load
+/// in any item order.
 #[test]
-fn reload_keeps_out_of_scope_payers_and_freezes() {
+fn reload_keeps_payers_and_freezes_outside_own_shard() {
     let mut world = World::new();
     let phone = world.add_as(2, 0, scoped_config());
     let outside = |world: &World, of: &AuthorId| {
@@ -140,9 +142,9 @@ fn reload_keeps_out_of_scope_payers_and_freezes() {
     assert_eq!(carried(&world), before, "without them");
 }
 
-/// Starting with a different scope rebuilds the author summaries.
+/// Starting with a different range of replicated authors rebuilds the author summaries.
 #[test]
-fn scope_can_change_between_restarts() {
+fn shard_size_can_change_between_restarts() {
     let mut world = World::new();
     let device = world.add(1, 1_000);
     world.publish(device, (20..90).map(|seed| world.grant(seed, 0, 0)).collect());
@@ -157,7 +159,8 @@ fn scope_can_change_between_restarts() {
         assert_eq!(replica.scope() == Range::ALL, bits == 0);
         assert!((least..=most).contains(&replica.core_len()), "{bits}: {}", replica.core_len());
         assert_eq!(of.engine.digest() == all, bits == 0);
-        // The out-of-scope authors fit in the cache, so a narrow scope loses none.
+        // The authors outside the replicated range fit in the cache, so narrowing the range loses
+        // none.
         assert_eq!(replica.authors().len(), 71);
         world.crash(device);
         assert_eq!(world.devices[device].engine.replica().scope().bits(), bits);

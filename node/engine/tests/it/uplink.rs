@@ -17,7 +17,7 @@ const CARRIER: u8 = 1;
 const SHOP: u8 = 2;
 const PAYERS: Range<u8> = 10..30;
 
-/// Creates an offline market in which each payer has paid the shop, and a relaying phone (the
+/// Creates a scenario in which each payer has paid the shop offline, and a relaying phone (the
 /// carrier) has synced with the shop.
 fn market() -> (World, [usize; 3], Vec<Hash>) {
     let mut world = World::new();
@@ -62,14 +62,15 @@ fn first_sync_cost_is_independent_of_bank_size() {
 }
 
 #[test]
-fn carrier_uploads_payments_and_returns_outcomes() {
+fn relaying_phone_uploads_payments_and_brings_back_outcomes() {
     let (mut world, [gateway, carrier, shop], payments) = market();
     assert_eq!(demand(&world, carrier), Some(UplinkDemand::Others));
     world.call_bank(carrier, gateway);
     assert_eq!(world.reported_to_bank(gateway), payments.iter().copied().collect());
     assert_eq!(demand(&world, carrier), None);
 
-    // The bank decides after the link has closed, so the carrier must connect again.
+    // The bank settles the payments after the link has closed, so the relaying phone must connect
+    // again.
     for (seed, id) in PAYERS.zip(&payments) {
         world.decide(gateway, seed, *id, Outcome::Settled);
     }
@@ -133,7 +134,7 @@ fn payment_lost_by_bank_is_uploaded_again() {
 }
 
 #[test]
-fn payee_resubmits_once_per_bank_restore() {
+fn payee_resubmits_payments_once_per_bank_backup_restore() {
     let (mut world, [gateway, _, shop], payments) = market();
     for (seed, id) in PAYERS.zip(&payments) {
         world.decide(shop, seed, *id, Outcome::Settled);
@@ -210,7 +211,7 @@ fn data_budget_defers_third_party_payments() {
 }
 
 #[test]
-fn wifi_only_still_sends_own_payments() {
+fn zero_data_budget_still_uploads_own_payments() {
     let (mut world, [gateway, carrier, shop], payments) = market();
     set_budget(&mut world, carrier, Some(0));
     assert_eq!(demand(&world, carrier), None);
@@ -229,7 +230,7 @@ fn wifi_only_still_sends_own_payments() {
 }
 
 #[test]
-fn upload_works_across_releases() {
+fn upload_works_between_older_and_current_releases() {
     for is_gateway_earlier in [true, false] {
         let (mut world, [mut gateway, carrier, _], payments) = market();
         if is_gateway_earlier {
@@ -254,8 +255,8 @@ fn neighbours_are_revealed_only_to_own_bank() {
         world
             .publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
         let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
-        // Without a scope or data budget, the phone would also subscribe to every author that it
-        // knows.
+        // Without a restricted author range or a data budget, the phone would also subscribe to
+        // every author that it knows.
         set_budget(&mut world, phone, Some(700_000));
         world.devices[phone].config.scope_bits = 1;
         world.crash(phone);
@@ -284,7 +285,7 @@ fn subscription_slots_are_reserved_for_later_neighbours() {
 }
 
 #[test]
-fn undecided_payments_are_offered_again_hourly() {
+fn pending_payments_are_offered_to_bank_again_hourly() {
     let (mut world, [gateway, carrier, _], payments) = market();
     world.connect_uplink(carrier, gateway);
     world.pass(60);
@@ -298,7 +299,7 @@ fn undecided_payments_are_offered_again_hourly() {
 }
 
 #[test]
-fn old_enrolment_entry_reveals_checkpoint_only_if_listed() {
+fn replayed_old_entry_reveals_only_checkpoint_that_lists_it() {
     for is_named in [true, false] {
         let mut world = World::new();
         let (gateway, carrier) =

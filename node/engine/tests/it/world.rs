@@ -59,7 +59,7 @@ pub struct World {
     pub delivered: u64,
     /// Total size of the delivered frames, in bytes.
     pub bytes: usize,
-    /// The last complete courier parcel that a wallet received.
+    /// The last complete bundle of items that a wallet received from a hub to carry to the bank.
     pub parcel: Option<Parcel>,
     receiving: ParcelReceiver,
     /// The number of the last checkpoint that [`World::decide`] has signed.
@@ -143,7 +143,7 @@ impl World {
         self.add_relay_with(Config::default())
     }
 
-    /// Adds a gateway that knows no customers and does not filter its peers.
+    /// Adds a gateway that knows no customers and sends all records to every peer.
     pub fn add_gateway(&mut self) -> usize {
         self.add_relay_with(Config { intake: true, ..Config::default() })
     }
@@ -474,7 +474,7 @@ impl World {
         id
     }
 
-    /// Gives a device a checkpoint that decides only an author's first entry.
+    /// Gives a device a bank checkpoint with the outcome of only an author's first entry.
     pub fn decide(&mut self, device: usize, seed: u8, id: Hash, outcome: Outcome) {
         self.checkpoints += 1;
         let (number, named) = (self.checkpoints, [(0, id, outcome)]);

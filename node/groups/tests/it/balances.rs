@@ -74,7 +74,7 @@ fn payment_recorded_by_both_parties_counts_once() {
 }
 
 #[test]
-fn balances_count_cash_and_only_paid_collections() {
+fn balances_count_cash_and_only_completed_bank_collections() {
     let (mut all, _) = phones(["Asha", "Ravi", "Meena"]);
     let [a, r, m] = &ids(&all);
     let asha = &mut all[0];
@@ -138,7 +138,7 @@ fn former_member_sees_and_settles_only_own_debt() {
     }
 }
 
-/// The fixture holds Asha's stored group, in which she paid 900 for three, and three parcels from
+/// The fixture holds Asha's stored group, in which she paid 900 for three, and three updates from
 /// Ravi's older wallet: he removes Meena, changes the amount to 600 and deletes the bill.
 #[test]
 fn legacy_wallet_edits_are_logged_and_preserve_shares() {

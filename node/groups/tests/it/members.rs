@@ -64,7 +64,7 @@ fn leaving_member_syncs_departure_and_cannot_edit() {
 }
 
 #[test]
-fn offline_member_syncs_joiners_from_unseen_invitation() {
+fn offline_member_syncs_with_members_invited_in_its_absence() {
     let ([mut asha, mut away, gone], mut board) = synced_group(["Asha", "Away", "Gone"]);
     add(&mut away, "Written on the way", 100);
     asha.edit(Edit::Remove(gone.view().me), &entropy()).unwrap();

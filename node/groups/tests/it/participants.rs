@@ -23,7 +23,7 @@ fn guest_shares_bills_and_settles_in_cash() {
 }
 
 #[test]
-fn guest_merge_requires_member_without_shares() {
+fn guest_merges_only_into_member_without_bill_shares() {
     let (mut all, mut board) = phones(["Asha", "Ravi"]);
     let (guest, ravi) = (add_guest(&mut all[0], "R."), all[1].id.clone());
     let merge = json!({ "participate": { "merge_guest": { "guest": guest, "member": ravi } } });

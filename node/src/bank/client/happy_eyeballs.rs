@@ -9,10 +9,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Head start of each attempt over the next: the RFC's "Connection Attempt Delay".
+/// Head start of each connection attempt over the next: the "Connection Attempt Delay" of RFC 8305.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
-/// Returns the first attempt to succeed and drops the others, or returns the last error.
+/// Returns the first connection attempt to succeed and drops the others, or returns the last error.
 pub(super) async fn race<T, F: Future<Output = io::Result<T>>>(
     addresses: Vec<SocketAddr>,
     mut attempt: impl FnMut(SocketAddr) -> F,
@@ -62,7 +62,8 @@ mod tests {
     }
     use Host::{AnswersAfterMs, DropsPackets, Refuses};
 
-    /// Returns the winner's index, and the virtual time at which each attempt started.
+    /// Returns the index of the address that connected, and the virtual time at which each attempt
+    /// started, in milliseconds.
     async fn run(hosts: &[Host]) -> (Result<u16, io::ErrorKind>, Vec<u128>) {
         let (began, mut starts_ms) = (Instant::now(), Vec::new());
         let addresses = (0..).zip(hosts).map(|(port, _)| ([192, 0, 2, 1], port).into()).collect();
@@ -81,30 +82,30 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn dead_address_delays_the_next_by_250_ms() {
+    async fn unresponsive_address_delays_next_attempt_by_250_ms() {
         let hosts = [DropsPackets, DropsPackets, AnswersAfterMs(10), AnswersAfterMs(10)];
         assert_eq!(run(&hosts).await, (Ok(2), vec![0, 250, 500]));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn refusal_starts_the_next_attempt_at_once() {
+    async fn refused_connection_starts_next_attempt_immediately() {
         assert_eq!(run(&[Refuses, AnswersAfterMs(10)]).await, (Ok(1), vec![0, 0]));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn slow_address_outlasts_later_failures() {
+    async fn slow_address_still_connects_after_later_addresses_fail() {
         let hosts = [AnswersAfterMs(9_000), Refuses, DropsPackets];
         assert_eq!(run(&hosts).await, (Ok(0), vec![0, 250, 250]));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn fails_when_no_address_is_left() {
+    async fn connecting_fails_when_no_address_is_left() {
         assert_eq!(run(&[Refuses, Refuses]).await.0, Err(io::ErrorKind::ConnectionRefused));
         assert_eq!(run(&[]).await.0, Err(io::ErrorKind::NotFound));
     }
 
     #[test]
-    fn families_alternate_in_resolver_order() {
+    fn ipv4_and_ipv6_addresses_alternate_in_resolver_order() {
         let [a, b, c] =
             [1, 2, 3].map(|port| SocketAddr::from(([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1], port)));
         let [x, y] = [1, 2].map(|port| SocketAddr::from(([192, 0, 2, 1], port)));

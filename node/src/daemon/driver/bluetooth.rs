@@ -64,7 +64,8 @@ impl Driver {
         }
     }
 
-    /// Publishes the current sync summary, and stops advertising an expired session.
+    /// Passes the current record digest and pending payment to the Bluetooth task, and stops
+    /// advertising an expired payment session.
     pub(super) fn update_advertising(&mut self) {
         let Some(air) = &mut self.ble_state else { return };
         let now = SyncSummary {

@@ -14,7 +14,7 @@ pub(crate) struct ReceivedVerdict {
     pub(crate) verdict: u8,
     /// Whether the payee held a freeze of the payer when it signed the receipt.
     pub(crate) knew_freeze: bool,
-    /// Event step at which the receipt reached the bank.
+    /// Position in the run's event order at which the receipt reached the bank.
     pub(crate) step: u64,
 }
 
@@ -22,11 +22,12 @@ pub(crate) struct ReceivedVerdict {
 pub(crate) struct Receipts {
     verdicts: BTreeMap<[u8; 32], Vec<ReceivedVerdict>>,
     keys: BTreeMap<[u8; 32], Vec<[u8; 32]>>,
-    /// Epoch of each author's earliest freeze.
+    /// Epoch (bulletin number) of each author's earliest freeze.
     freezes: BTreeMap<Author, u32>,
     /// Author of each entry that reached the bank, by entry id.
     authors: BTreeMap<[u8; 32], Author>,
-    /// Event step after which each lost or stopped key can no longer waive payments.
+    /// For each lost or blocked key, the position in the run's event order after which its receipts
+    /// can no longer waive payments.
     silenced: BTreeMap<Author, u64>,
 }
 
@@ -51,14 +52,16 @@ impl Receipts {
         Self { verdicts: BTreeMap::new(), keys: BTreeMap::new(), freezes, authors, silenced }
     }
 
-    /// Returns whether the key was reported lost, or stopped by the bank, before `step`.
+    /// Returns whether the key was reported lost, or blocked by the bank, before position `step` in
+    /// the run's event order.
     pub(super) fn is_silenced(&self, author: &Author, step: u64) -> bool {
         self.silenced.get(author).is_some_and(|since| *since < step)
     }
 
     pub(super) fn note(&mut self, signer: Author, statement: &Statement, key: [u8; 32], step: u64) {
         if self.is_silenced(&signer, step) {
-            // A stopped key's receipt still discloses the content key, but its verdict is ignored.
+            // A receipt from a lost or blocked key still discloses the entry's decryption key, but
+            // its acceptance or refusal is ignored.
             self.keys.entry(statement.entry).or_default().push(key);
             return;
         }
@@ -71,12 +74,12 @@ impl Receipts {
         self.keys.entry(statement.entry).or_default().push(key);
     }
 
-    /// Returns the content keys that receipts have disclosed for an entry.
+    /// Returns the decryption keys that receipts have disclosed for a log entry.
     pub(super) fn keys(&self, entry: &[u8; 32]) -> &[[u8; 32]] {
         self.keys.get(entry).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns a payee's verdicts on an entry.
+    /// Returns a payee's acceptances and refusals of a log entry.
     pub(crate) fn of(
         &self,
         entry: &[u8; 32],
@@ -103,7 +106,8 @@ impl Receipts {
         })
     }
 
-    /// Returns the reason if the payee's receipts so far waive the payment.
+    /// Returns why the payee has given up its right to the payment, if its receipts so far show
+    /// that it has.
     pub(crate) fn waiver_reason(&self, entry: &[u8; 32], payee: Author) -> Option<&'static str> {
         if self.of(entry, payee).any(|told| told.verdict != 0) {
             return Some("the payee refused it with a signature");

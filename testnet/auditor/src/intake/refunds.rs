@@ -14,7 +14,8 @@ impl Replay<'_, '_, '_> {
         }
         let header = &decision.entry.header;
         if payee.bank != header.author.bank && header.amount > 0 {
-            // Another bank settles the original, so this bank treats the refund as a plain payment.
+            // Another bank settles the original payment, so this bank treats the refund as a plain
+            // payment.
             return None;
         }
         if header.amount == 0
@@ -22,7 +23,7 @@ impl Replay<'_, '_, '_> {
         {
             return Some("a refund out of a balance by a key that was reported lost");
         }
-        // If the original has not arrived yet, the refund cannot be ruled out.
+        // If the original payment has not reached the bank yet, the refund may still be valid.
         let first = self.intake.decisions.get(original)?;
         let header = &first.entry.header;
         if header.author != *payee || first.payee() != Some(decision.entry.header.author) {

@@ -9,12 +9,14 @@ pub const ROLE_ISSUE: u8 = 1;
 /// Certificate role bit: the key may sign checkpoints and bulletins.
 pub const ROLE_SETTLE: u8 = 2;
 
-/// A limit on an earlier certificate, which revokes the records that it signed after a given epoch.
+/// A partial revocation of an earlier certificate: records signed under it after a given epoch
+/// (bulletin number) are void.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Honour {
     /// Number of the earlier certificate.
     pub certificate: u16,
-    /// Last epoch for which the earlier certificate's records stay effective.
+    /// Last epoch (bulletin number) for which records signed under the earlier certificate stay
+    /// valid.
     pub epoch_last: u32,
 }
 
@@ -29,7 +31,7 @@ pub struct Certificate {
     pub key: [u8; 32],
     /// Bit set of [`ROLE_ISSUE`] and [`ROLE_SETTLE`].
     pub roles: u8,
-    /// Epoch limits on earlier certificates.
+    /// Partial revocations of earlier certificates.
     pub honours: Vec<Honour>,
 }
 
@@ -63,8 +65,8 @@ pub struct Policy {
     pub categories: Vec<u8>,
 }
 
-/// A bank's authorisation for an author to spend offline up to a limit. Serial 0 only enrols the
-/// author.
+/// A bank's authorisation for an author to spend offline up to a limit. The grant with serial
+/// number 0 only enrols the author.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Grant {
@@ -158,7 +160,7 @@ fn currency(reader: &mut Reader<'_>) -> Result<String, Refused> {
     }
 }
 
-/// The settled frontier: the last log entry that the bank has decided along with all earlier ones.
+/// The last entry in an author's log up to which the bank has decided every outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Frontier {
     /// The entry's sequence number.
@@ -170,11 +172,13 @@ pub struct Frontier {
 /// A checkpoint's spending totals for one active grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Live {
-    /// The grant's serial.
+    /// The spending grant's serial number.
     pub serial: u16,
-    /// The grant's `spent_total` at the settled frontier.
+    /// Total spent under the grant up to the frontier, the last log entry up to which every outcome
+    /// is decided.
     pub total: u64,
-    /// Amount settled under the grant, including entries beyond the frontier.
+    /// Amount settled under the grant, including entries settled ahead of earlier ones that are
+    /// still pending.
     pub settled: u64,
 }
 
@@ -205,8 +209,8 @@ pub struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// Returns whether the checkpoint claims to list every decided payment that is still in its
-    /// claim period. Such a checkpoint's salt ends in `full`.
+    /// Returns whether the checkpoint claims to list the outcome of every processed payment whose
+    /// claim deadline has not passed. Such a checkpoint's salt ends in `full`.
     pub fn is_complete(&self) -> bool {
         self.salt.ends_with(b"full")
     }
@@ -257,7 +261,7 @@ pub struct Freeze {
     pub author: Author,
     /// Number of the certificate that authorises the signing key.
     pub certificate: u16,
-    /// The bank's epoch at signing.
+    /// Number of the bank's latest time bulletin when the freeze was signed.
     pub epoch: u32,
     /// Reason code: 1 double spending, 2 lost or stolen key, 3 the bank's decision.
     pub reason: u8,
@@ -274,7 +278,8 @@ impl Freeze {
     }
 }
 
-/// A bank's periodic signed statement of its time, freeze digest and journal head.
+/// A bank's periodic signed statement of its time, a digest of its freezes, and the latest hash of
+/// its journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs)] // Fields are as in the specification's table.
 pub struct Bulletin {

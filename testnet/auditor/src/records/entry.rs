@@ -75,7 +75,7 @@ impl Header {
         }
     }
 
-    /// Encodes the 90-byte head: every header field except `body_hash`.
+    /// Encodes every header field except `body_hash`, in 90 bytes.
     pub fn head(&self) -> Vec<u8> {
         let mut head = vec![1, self.kind];
         head.extend(self.author.to_bytes());

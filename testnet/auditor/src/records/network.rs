@@ -21,9 +21,9 @@ pub struct Network {
     pub id: [u8; 32],
     /// The network's display name.
     pub name: String,
-    /// Start of bank time, in Unix seconds.
+    /// Time from which the banks' signed clocks start, in Unix seconds.
     pub start: u32,
-    /// Maximum advance of bank time per epoch, in seconds.
+    /// Maximum advance of a bank's signed time from one bulletin to the next, in seconds.
     pub epoch_seconds: u32,
     /// The network's banks, in ascending order of number.
     pub banks: Vec<Bank>,

@@ -35,7 +35,8 @@ pub struct Statement {
     pub entry: [u8; 32],
     /// 0 for acceptance, or a refusal code from 1 to 7.
     pub verdict: u8,
-    /// Latest epoch for which the payee holds all freezes of the payer's bank, or 0 for none.
+    /// Number of the latest bulletin of the payer's bank for which the payee holds all freezes, or
+    /// 0 for none.
     pub freezes_epoch: u32,
     /// Number of the checkpoint that the payee checked the payment against, or 0 for none.
     pub checkpoint: u32,

@@ -76,7 +76,7 @@ fn newest<'a>(
     newest
 }
 
-/// Returns the total paid for the entries of each grant, by author and serial.
+/// Returns the total paid for the log entries of each spending grant, by author and serial number.
 fn paid_under(bank: &Bank<'_>) -> BTreeMap<(Author, u16), i128> {
     let mut under = BTreeMap::new();
     for (id, paid) in &bank.books.paid {
@@ -127,8 +127,9 @@ fn names_as_booked(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> V
     found
 }
 
-/// Checks that a complete checkpoint reports every grant that ended at or before its settled
-/// frontier as fully spent.
+/// Checks that a checkpoint shows a grant as fully spent if the processed part of the author's log
+/// has closed it or moved on to a later grant. Applies only to checkpoints that claim to list every
+/// outcome.
 fn ended_is_used_up(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> Vec<Broken> {
     let last = checkpoint.frontier.and_then(|frontier| bank.intake.decisions.get(&frontier.hash));
     let Some(last) = last.map(|it| &it.entry.header).filter(|_| checkpoint.is_complete()) else {
@@ -147,8 +148,9 @@ fn ended_is_used_up(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> 
     wrong.map(report).collect()
 }
 
-/// Walks the log back from a checkpoint's settled frontier. Under an active grant, every unlisted
-/// payment must have been paid, and a complete checkpoint must list them all.
+/// Checks the payments that a checkpoint marks as processed, walking the log backwards from the
+/// last one. Under an active grant, any that the checkpoint does not list must have been paid, and
+/// a checkpoint that claims to be complete must list them all.
 fn decided_is_paid(bank: &Bank<'_>, id: &[u8; 32], checkpoint: &Checkpoint) -> Vec<Broken> {
     let (mut found, mut at) = (Vec::new(), checkpoint.frontier.map(|frontier| frontier.hash));
     while let Some(decision) = at.and_then(|at| bank.intake.decisions.get(&at)) {

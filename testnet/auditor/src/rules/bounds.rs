@@ -9,16 +9,17 @@ use crate::run::{Broken, Invariant};
 
 /// Maximum number of receipts stored per signer.
 const RECEIPTS_MAX: u64 = 256;
-/// Maximum signature checks per sync session for one author's admissible entries.
+/// Maximum signature checks per sync session for log entries of one author that qualify for
+/// replication.
 const VERIFIED_ADMITTED_MAX: u64 = 128;
-/// Maximum signature checks per sync session for one author's inadmissible or contradicting
-/// entries.
+/// Maximum signature checks per sync session for log entries of one author that contradict others
+/// or do not qualify for replication.
 const VERIFIED_REFUSED_MAX: u64 = 3;
 /// Maximum signature checks per sync session for all authors without a valid grant.
 const VERIFIED_UNCERTIFIED_MAX: u64 = 64;
 
-/// Checks that each honest node stores no more entries than its carry windows admit, and stays
-/// within the cache and verification limits.
+/// Checks that each honest node stores no more log entries than the protocol replicates per author,
+/// and stays within the limits on cache size and signature checks.
 pub(crate) fn check(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let (mut found, mut joined) = (Vec::new(), CoreCache::default());
     for node in known.facts.moments.iter().flat_map(|moment| &moment.nodes) {
@@ -26,7 +27,8 @@ pub(crate) fn check(known: &DecodedFacts<'_>) -> Vec<Broken> {
             continue;
         }
         let Some(counters) = &node.counters else { continue };
-        // The recomputed core set holds at most one carry window per author and entry class.
+        // Recompute how many log entries the node may replicate: at most one window of sequence
+        // numbers per author and log.
         let admitted = joined.of(known, node).map(|core| core.entries);
         found.extend(
             admitted

@@ -10,7 +10,8 @@ use crate::sync::{Range, position};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// A cache of computed core sets, keyed by item list. In a converged network most nodes share one.
+/// A cache of the replicated record sets computed for nodes, keyed by item list. In a converged
+/// network most nodes share one.
 #[derive(Default)]
 pub(super) struct CoreCache(BTreeMap<Vec<ItemNumber>, Rc<Core>>);
 
@@ -57,8 +58,9 @@ fn check_digest(
     })
 }
 
-/// Checks that connected honest nodes in an idle network hold the same core set wherever their
-/// author ranges overlap. Each node is compared with the first one that has the widest range.
+/// Checks that connected honest nodes in an idle network hold the same replicated records for the
+/// authors that both store. Each node is compared with the first one that stores the widest range
+/// of authors.
 fn components_agree(
     known: &DecodedFacts<'_>,
     joined: &mut CoreCache,

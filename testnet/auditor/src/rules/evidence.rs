@@ -62,12 +62,12 @@ fn holds_proof(known: &DecodedFacts<'_>, node: &NodeFacts, author: Author) -> bo
     })
 }
 
-/// Returns each author that has contradicting headers across `nodes`, with the ids of one such
-/// pair.
+/// Returns each author that has contradicting entry headers across `nodes`, with the ids of one
+/// such pair.
 ///
-/// A pair counts if it is in a proof or at least one header is undecided. Two decided headers
-/// concern only the bank: relays no longer carry them, even if the bank has lost one in a backup
-/// restore.
+/// A pair counts if it is in a double-spend proof, or the bank has yet to process at least one of
+/// the entries. Two processed entries concern only the bank: relays no longer forward them, even if
+/// the bank has lost one in a backup restore.
 fn contradictions(
     known: &DecodedFacts<'_>,
     nodes: &[&NodeFacts],
@@ -102,7 +102,8 @@ fn contradictions(
 #[derive(Default)]
 struct Log {
     all: Vec<SignedHeader>,
-    /// Headers that are undecided or part of a double-spend proof.
+    /// Headers of entries that the bank has not processed yet, or that are part of a double-spend
+    /// proof.
     open: Vec<SignedHeader>,
 }
 

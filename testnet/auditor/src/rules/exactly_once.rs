@@ -44,7 +44,7 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
 }
 
 /// Checks that an entry's final outcome never changes. The one exception is from settled to
-/// returned, if the payee waived the payment or never enrolled.
+/// returned, if the payee refused the payment, knew that the payer was frozen, or never enrolled.
 fn check_outcome_stable(bank: &Bank<'_>, id: &[u8; 32], answers: &[&Answer]) -> Option<Broken> {
     let changed = answers.iter().zip(answers.iter().skip(1)).find(|(one, next)| {
         let returned = one.outcome == Some(SETTLED) && next.outcome == Some(RETURNED);

@@ -10,7 +10,7 @@ use crate::run::{Bank, Broken, Invariant};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that honest authors have no contradicting or forged headers, persist items before sending
-/// them, and sign nothing after their key is stopped.
+/// them, and stop signing once they see an unknown entry under their own key.
 pub(crate) fn check(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let mut found = contradictions(known);
     found.extend(not_durable(known));
@@ -90,7 +90,8 @@ fn signed_after_stop(known: &DecodedFacts<'_>) -> Vec<Broken> {
     found
 }
 
-/// Checks that no honest payee's receipts at the bank give different verdicts on the same entry.
+/// Checks that no honest payee has sent the bank receipts with different verdicts (acceptance or
+/// refusal) on the same log entry.
 pub(crate) fn two_verdicts(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let at_odds = bank.intake.receipts.conflicting_verdicts();
     let honest = at_odds.filter(|(signer, _)| known.facts.honest.contains(signer));

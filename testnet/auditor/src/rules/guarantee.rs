@@ -1,9 +1,10 @@
-//! Checks step 3 of the loss rule: after the claim deadline, a double spender's waiting payees are
-//! paid from the remaining reserves and the bank's guarantee.
+//! Checks step 3 of the specification's rule for double-spend losses: after the claim deadline, a
+//! double spender's waiting payees are paid from its remaining reserved funds, and then from an
+//! amount that the bank guarantees.
 //!
 //! The specification does not define how the random payout order is derived. The checks therefore
-//! cover what holds in any order: who may be paid, when and how much, and that no payment that
-//! still fits is skipped.
+//! cover what holds in any order: who may be paid, when and how much, and that no payment that the
+//! funds still cover is skipped.
 
 use super::solvency::{authors_of, guarantee_paid};
 use super::violation;
@@ -16,7 +17,8 @@ use crate::records::{Author, Grant, SignedHeader};
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
-/// Checks a bank's provisional and guarantee payments against step 3 of the loss rule.
+/// Checks what a bank paid to the waiting payees of double spenders after the claim deadline,
+/// provisionally or from its own guarantee.
 pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = pool_exceeded(bank);
     let mut payees: BTreeMap<((Author, u16), Author), i128> = BTreeMap::new();
@@ -47,14 +49,16 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// Returns the guarantee shared by all grants of the author's customer: the largest among them.
+/// Returns the most that the bank pays from its own funds for double spends by the author's
+/// customer: the largest guarantee among the customer's grants.
 fn shared_guarantee(bank: &Bank<'_>, author: Author) -> u64 {
     let group = authors_of(bank, author);
     let grants = bank.intake.grants.values().filter(|grant| group.contains(&grant.author));
     grants.map(|grant| grant.guarantee).max().unwrap_or(0)
 }
 
-/// Returns the reason why a provisional or guarantee payment was not allowed, if there is one.
+/// Returns the reason why a payout to a double spender's waiting payee was not allowed, if there is
+/// one.
 fn disallowed_reason(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
@@ -86,7 +90,7 @@ fn disallowed_reason(
 }
 
 /// Returns whether the payee accepted both this payment and one that contradicts it. If `before` is
-/// given, only receipts that arrived before that step count.
+/// given, only receipts that arrived before that position in the run's event order count.
 fn accepted_both(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,
@@ -114,8 +118,8 @@ fn accepted_both(
             .any(|id| header(id).is_some_and(|other| contradict(&this, &other)))
 }
 
-/// Checks that outstanding guarantee payments (neither recovered nor written off) never exceed the
-/// guarantee pool.
+/// Checks that the bank's outstanding payouts for double spends (neither recovered nor written off)
+/// never exceed the pool that funds its guarantees.
 fn pool_exceeded(bank: &Bank<'_>) -> Vec<Broken> {
     let (mut books, mut found) = (Books::default(), Vec::new());
     let mut open: BTreeMap<[u8; 3], i128> = BTreeMap::new();
@@ -138,8 +142,8 @@ fn pool_exceeded(bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// Reports eligible waiting payments that were left unpaid although the remaining reserves or
-/// guarantee would cover them.
+/// Reports a double spender's eligible payments that were left unpaid although its remaining
+/// reserved funds or the bank's guarantee would cover them.
 fn skipped_payments(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -> Vec<Broken> {
     let drawn = bank.facts.draws.iter().any(|draw| draw.author == author);
     let since = bank.intake.contradicted.get(&author).map_or(0, |found| found.step);
@@ -147,7 +151,8 @@ fn skipped_payments(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -
     if !drawn || kept.iter().any(|grant| bank.facts.clock_s <= grant.claim_until) {
         return Vec::new();
     }
-    // Sum the remaining reserves of all the author's locked grants.
+    // Sum the funds still reserved under all grants that are locked for the double spender's
+    // payees.
     let left = kept.iter().map(|grant| {
         let settled = bank.books.grants.get(&(author, grant.serial)).map_or(0, |it| it.settled);
         let released = bank.books.released(author, grant.serial, since);
@@ -178,8 +183,8 @@ fn skipped_payments(known: &DecodedFacts<'_>, bank: &Bank<'_>, author: Author) -
     found.collect()
 }
 
-/// Returns how much `payee` can still get from the guarantee, given the per-customer, per-payee and
-/// pool limits.
+/// Returns how much `payee` can still get from the bank's double-spend guarantee, given the limits
+/// per customer, per payee and for the whole pool.
 fn guarantee_available(bank: &Bank<'_>, grant: &Grant, payee: Author) -> i128 {
     let group = authors_of(bank, grant.author);
     let shared = i128::from(shared_guarantee(bank, grant.author).min(grant.guarantee));

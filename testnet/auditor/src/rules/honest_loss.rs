@@ -46,8 +46,8 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// Describes how an owed payment went unpaid. Returns `None` if it was paid or waived, or may still
-/// be paid.
+/// Describes how a payment that the bank owes went unpaid. Returns `None` if it was paid, may still
+/// be paid, or the payee gave up its right to it.
 pub(super) fn describe_loss(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,

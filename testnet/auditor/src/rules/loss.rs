@@ -1,6 +1,6 @@
-//! Compares each bank's decisions with those required by steps 1, 2 and 4 of the loss rule, which
-//! orders a double spender's payees. Also checks the rejection codes in the specification's
-//! "Checkpoint" section.
+//! Compares each bank's decisions with those required by steps 1, 2 and 4 of the specification's
+//! loss rule, which sets the order in which a double spender's payees are paid. Also checks the
+//! rejection codes in the specification's "Checkpoint" section.
 
 use super::exactly_once::REJECTED;
 use super::honest_loss::describe_loss;
@@ -18,7 +18,8 @@ const DECRYPTION_GRACE_S: u32 = 7 * 24 * 3600;
 /// Checks that a bank:
 ///
 /// - pays only payable entries, in full and to the right payee;
-/// - pays a double spender's undisputed entries, and disputed ones in arrival order while they fit;
+/// - pays a double spender's undisputed entries, and disputed ones in arrival order while its
+///   reserved funds last;
 /// - rejects entries only for reasons that apply.
 pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     let mut found = misdirected(bank);
@@ -37,7 +38,8 @@ pub(crate) fn check(known: &DecodedFacts<'_>, bank: &Bank<'_>) -> Vec<Broken> {
     found
 }
 
-/// Checks that money paid for an entry from a reserve or the guarantee reaches that entry's payee.
+/// Checks that money paid for a log entry, from reserved funds or the bank's double-spend
+/// guarantee, reaches that entry's payee.
 fn misdirected(bank: &Bank<'_>) -> Vec<Broken> {
     let found = bank.facts.transactions.iter().filter_map(|transaction| {
         let id = transaction.entry?;
@@ -93,8 +95,8 @@ fn wrongly_paid(bank: &Bank<'_>, decision: &Decision<'_>) -> Option<Broken> {
     Some(violation(Invariant::LossRule, what, &[decision.entry.id]))
 }
 
-/// Reports a double spender's payment that was owed but not paid outright. Invariant I2 covers
-/// other authors.
+/// Reports a double spender's payment that was owed but was not paid, or paid only provisionally.
+/// `honest_loss` checks the payments of other authors.
 fn wrongly_unpaid(
     known: &DecodedFacts<'_>,
     bank: &Bank<'_>,

@@ -1,5 +1,5 @@
-//! Checks when a bank may release a grant's reserve, following the specification's "Grant" section,
-//! the loss rule and the `close` entry kind.
+//! Checks when a bank may return the funds reserved for a spending grant to their owner, following
+//! the specification's "Grant" section, its loss rule and the `close` entry kind.
 
 use super::violation;
 use crate::books::Release;
@@ -42,7 +42,8 @@ fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {
         return Some("before the end of claims of a bearer grant");
     }
     let close = bank.intake.closes.get(&key);
-    // Spending under a later grant also ends this one, even if its close entry has not arrived.
+    // Spending under a later grant also ends this grant, even if the log entry that closes it has
+    // not arrived.
     let closed = close.filter(|(step, _)| *step <= release.step).map(|(_, total)| *total);
     let Some(promised) = closed.or_else(|| promised_before(bank, release)) else {
         return Some(match close {

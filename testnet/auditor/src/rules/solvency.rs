@@ -7,8 +7,9 @@ use crate::records::Author;
 use crate::run::{Bank, Broken, Invariant};
 use std::collections::BTreeMap;
 
-/// Checks after every transaction that no reserve has paid more than its grant's limit, and that a
-/// customer's guarantee payments total no more than the largest guarantee among its grants.
+/// Checks after every transaction that no grant's reserve has paid more than the grant's limit, and
+/// that the bank has paid no more for a customer's double spends than the largest guarantee among
+/// its grants.
 pub(crate) fn check(bank: &Bank<'_>) -> Vec<Broken> {
     let (mut books, mut found) = (Books::default(), BTreeMap::new());
     for transaction in &bank.facts.transactions {
@@ -45,7 +46,8 @@ fn reserve_exceeded(bank: &Bank<'_>, books: &Books, author: Author, serial: u16)
         .then(|| format!("settled {settled} out of serial {serial} with limit {limit}"))
 }
 
-/// Describes the violation if guarantee payments for the author's customer exceed one guarantee.
+/// Describes the violation if the bank has paid more for double spends by the author's customer
+/// than it guaranteed.
 fn guarantee_exceeded(bank: &Bank<'_>, books: &Books, author: Author) -> Option<String> {
     let group = authors_of(bank, author);
     let grants = bank.intake.grants.values().filter(|grant| group.contains(&grant.author));
@@ -62,7 +64,8 @@ pub(super) fn authors_of(bank: &Bank<'_>, author: Author) -> Vec<Author> {
     holders().filter(|holder| holder.customer == customer).map(|holder| holder.author).collect()
 }
 
-/// Returns the total paid from the guarantee for entries signed by `authors`.
+/// Returns the total that the bank paid from its double-spend guarantee for entries signed by
+/// `authors`.
 pub(super) fn guarantee_paid(bank: &Bank<'_>, books: &Books, authors: &[Author]) -> i128 {
     let paid = books.paid.iter().filter(|(_, paid)| paid.guarantee != 0);
     let by = paid.filter(|(id, _)| {

@@ -1,21 +1,21 @@
 //! Rateless set reconciliation, following the specification's "Symbols" and "Sketches" sections.
-//! Symbols encode a set of (author tag, state tag) pairs and reveal the difference between two
-//! sets. Sketches estimate the size of that difference.
+//! Each set element is a pair of short hashes (tags) of an author's id and state. Coded symbols
+//! reveal the difference between two such sets, and sketches estimate the size of that difference.
 
 use crate::read::{Reader, Refused};
 use std::collections::BTreeSet;
 
-/// The prime modulus of symbol arithmetic.
+/// The prime modulus of the sums in a set-reconciliation symbol.
 pub const P: u64 = (1 << 40) - 87;
-/// Maximum number of symbols in one stream.
+/// Maximum number of set-reconciliation symbols in one stream.
 pub const SYMBOLS_MAX: usize = 1024;
-/// Size of a sketch, in bytes.
+/// Size of a sketch (an estimator of the set difference), in bytes.
 pub const SKETCH_BYTES: usize = LEVELS * CELLS;
 
 const LEVELS: usize = 14;
 const CELLS: usize = 32;
 
-/// A set element as (author tag, state tag).
+/// An element of a reconciled set: short hashes of an author's id and of its state.
 pub type Pair = (u64, u32);
 
 /// A reconciliation symbol: modular sums over the set elements that map to it.
@@ -36,7 +36,7 @@ impl Symbol {
         Ok(Self { states, products, checks: reader.u16()? })
     }
 
-    /// Decodes a 12-byte symbol.
+    /// Decodes a 12-byte set-reconciliation symbol.
     ///
     /// # Errors
     /// Returns [`Refused::Canonical`] if a sum is not below [`P`].
@@ -44,7 +44,8 @@ impl Symbol {
         Self::read(&mut Reader::plain(bytes))
     }
 
-    /// Adds the contribution of an author tag with state `delta`. A negative `delta` subtracts.
+    /// Adds one set element, an author's short id with state `delta`, to this symbol's sums. A
+    /// negative `delta` subtracts it.
     fn add(&mut self, author: u64, delta: i64) {
         let residue = residue(delta);
         self.states = (self.states + residue) % P;
@@ -53,8 +54,8 @@ impl Symbol {
         self.checks = self.checks.wrapping_add(check(author).wrapping_mul((delta & 0xffff) as u16));
     }
 
-    /// Returns (author tag, state difference) if this symbol, at index `at`, contains exactly one
-    /// difference.
+    /// Returns (author's short id, state difference) if exactly one differing set element
+    /// contributes to this symbol, whose index is `at`.
     fn single_difference(&self, at: usize) -> Option<(u64, i64)> {
         if self.states == 0 || self.products == 0 {
             return None;
@@ -94,12 +95,13 @@ fn mixed(x: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// Computes an author tag's 16-bit checksum, the specification's function `c`.
+/// Computes the 16-bit checksum of an author's short id: the specification's function `c`.
 pub fn check(author: u64) -> u16 {
     (mixed(author) & 0xffff) as u16 | 1
 }
 
-/// Returns the ascending indexes below `end` of the symbols that an author tag contributes to.
+/// Returns the ascending indexes, below `end`, of the set-reconciliation symbols that an author's
+/// short id contributes to.
 pub fn places(author: u64, end: usize) -> Vec<usize> {
     let mut seed = author;
     let mut draw = || {
@@ -137,8 +139,9 @@ pub fn symbols(of: &[Pair], count: usize) -> Vec<Symbol> {
     symbols
 }
 
-/// Decodes the difference between two sets from equally many symbols of each. Returns each
-/// differing author tag with their state minus ours, or `None` if the symbols do not suffice.
+/// Decodes the difference between two sets from equally many reconciliation symbols of each.
+/// Returns each differing author's short id with the peer's state minus ours, or `None` if more
+/// symbols are needed.
 pub fn differences(theirs: &[Symbol], ours: &[Symbol]) -> Option<BTreeSet<(u64, i64)>> {
     let mut left: Vec<Symbol> = theirs
         .iter()

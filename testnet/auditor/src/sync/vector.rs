@@ -114,7 +114,8 @@ impl Run {
         held.filter_map(|bit| self.base.checked_add(bit)).collect()
     }
 
-    /// Returns the sequence number and tag of the last entry in each gap-free stretch.
+    /// Returns the sequence number and short hash of the last log entry in each run of consecutive
+    /// entries.
     pub fn tagged(&self) -> Vec<(u32, u32)> {
         let ends = self.ends().filter_map(|bit| self.base.checked_add(bit));
         ends.zip(self.tags.iter().copied()).collect()
@@ -163,7 +164,7 @@ impl Vector {
 }
 
 impl Held {
-    /// Returns the serials of the reported grants, ascending.
+    /// Returns the serial numbers of the reported grants, ascending.
     pub fn serials(&self) -> Vec<u16> {
         let shown = (0..64).rev().filter(|bit| self.serials >> bit & 1 == 1);
         let above = shown.filter_map(|bit| self.top.checked_sub(bit));

@@ -45,7 +45,7 @@ impl ReplicaModel {
         self.items.iter().filter(move |item| author_of(item) == Some(author))
     }
 
-    /// Returns the ids of an author's grants by serial. The higher id wins a tie.
+    /// Returns the ids of an author's grants by serial number. The higher id wins a tie.
     pub(crate) fn grants(&self, author: Author) -> BTreeMap<u16, [u8; 32]> {
         let mut grants = BTreeMap::new();
         for item in self.of(author) {
@@ -66,7 +66,7 @@ impl ReplicaModel {
         of.max()
     }
 
-    /// Returns the id of the author's freeze with the lowest epoch.
+    /// Returns the id of the author's earliest freeze.
     pub(crate) fn freeze(&self, author: Author) -> Option<[u8; 32]> {
         let of = self.of(author).filter_map(|item| match &item.record {
             Record::Freeze(record) => Some((record.epoch, item.id)),
@@ -87,7 +87,8 @@ impl ReplicaModel {
     }
 
     /// Returns whether the replica holds only certificates, grants and entries with distinct
-    /// sequence numbers. In the test vectors, all entries of such a replica are in its core set.
+    /// sequence numbers. In the test vectors, all entries of such a replica count towards its
+    /// digest.
     pub(crate) fn is_plain(&self) -> bool {
         let plain = self.items.iter().all(|item| {
             matches!(item.record, Record::Certificate(_) | Record::Grant(_) | Record::Entry(_))
@@ -100,7 +101,8 @@ impl ReplicaModel {
         plain && self.authors().into_iter().all(one_log)
     }
 
-    /// Computes an author's set element, assuming that it has only grants and entries.
+    /// Computes the hash of an author's replicated state, assuming that it has only grants and
+    /// entries.
     fn element(&self, author: Author) -> [u8; 32] {
         let mark = |name| hash(&format!("hundi v1 element {name}"), &self.network, &[]);
         let mut parts: Vec<[u8; 32]> = self.grants(author).into_values().collect();
@@ -110,8 +112,7 @@ impl ReplicaModel {
         hash("hundi v1 core element", &self.network, &[&name, parts.as_flattened()])
     }
 
-    /// Returns the set element of each bank that has certificates, keyed by the encoded bank
-    /// number.
+    /// Returns the state hash of each bank that has certificates, keyed by the encoded bank number.
     pub(crate) fn banks(&self) -> BTreeMap<Vec<u8>, [u8; 32]> {
         let mut ids: BTreeMap<u16, BTreeMap<u16, [u8; 32]>> = BTreeMap::new();
         for item in &self.items {
@@ -127,26 +128,27 @@ impl ReplicaModel {
         ids.into_iter().map(element).collect()
     }
 
-    /// Returns the authors in a sync range, each with its set element.
+    /// Returns the authors in a sync range, each with its state hash.
     fn in_range(&self, range: Range) -> impl Iterator<Item = (Author, [u8; 32])> {
         let place = |author: &Author| position(&self.network, &author.to_bytes());
         let inside = self.authors().into_iter().filter(move |author| range.contains(place(author)));
         inside.map(|author| (author, self.element(author)))
     }
 
-    /// Returns the (author tag, state tag) pairs of the authors in a sync range.
+    /// Returns the (short id, short state hash) pairs of the authors in a sync range.
     pub(crate) fn pairs(&self, link: &[u8; 32], range: Range) -> Vec<Pair> {
         let of = self.in_range(range);
         of.map(|(author, element)| pair(link, &author.to_bytes(), &element)).collect()
     }
 
-    /// Returns the wrapping sum of the 64-bit element tags in a sync range.
+    /// Returns the wrapping sum of the 64-bit state hashes of the authors in a sync range.
     pub(crate) fn sum(&self, link: &[u8; 32], range: Range) -> u64 {
         let of = self.in_range(range);
         of.fold(0, |sum, (_, element)| sum.wrapping_add(wide_tag(link, &element)))
     }
 
-    /// Returns all bank and author elements of the replica's core set.
+    /// Returns the state hashes of all banks and authors, from which the replica's digest is
+    /// computed.
     pub(crate) fn core(&self) -> Vec<[u8; 32]> {
         let authors = self.authors().into_iter().map(|author| self.element(author));
         self.banks().into_values().chain(authors).collect()

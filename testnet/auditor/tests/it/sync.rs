@@ -41,7 +41,7 @@ fn little_endian(value: &Value) -> u64 {
 }
 
 #[test]
-fn digests_tags_and_positions_match_vectors() {
+fn sync_digests_and_keyed_hashes_match_test_vectors() {
     let (network, file) = (network(), file("digests.json"));
     for row in rows(&file["accumulators"]) {
         let elements: Vec<[u8; 32]> = rows(&row["elements"]).iter().map(array).collect();
@@ -73,7 +73,7 @@ fn digests_tags_and_positions_match_vectors() {
 }
 
 #[test]
-fn symbols_decode_to_expected_differences() {
+fn reconciliation_symbols_decode_to_expected_set_differences() {
     let file = file("symbols.json");
     for row in rows(&file["places"]) {
         let author = little_endian(&row["author"]);
@@ -114,10 +114,10 @@ fn symbols_decode_to_expected_differences() {
     assert_eq!(undecided, 1, "one pair differs in more than its symbols tell");
 }
 
-/// Checks the first session's fingerprints, symbols and decoded differences against the replica
-/// contents in `digests.json`.
+/// Checks the first sync session's fingerprints, set-reconciliation symbols and decoded differences
+/// against the replica contents in `digests.json`.
 #[test]
-fn first_session_matches_replica_vectors() {
+fn first_sync_session_matches_replica_contents_in_test_vectors() {
     let (sync, digests) = (file("sync.json"), file("digests.json"));
     let (session, replicas) = (&sync["sessions"][0], rows(&digests["replicas"]));
     let link = array(&session["handshake_hash"]);
@@ -142,7 +142,7 @@ fn first_session_matches_replica_vectors() {
         let Message::Symbols { stream, start: 0, symbols: theirs } = line else { continue };
         let [ours, held] = match stream {
             Stream::Head => sets("head"),
-            // Core streams contain only authors, so filter out the banks.
+            // A `Stream::Core` encodes only authors, so filter out the banks.
             Stream::Core(_) => [0, 1].map(|at| {
                 let authors = rows(&replicas[at]["core"]).iter();
                 let authors = authors.filter(|row| row["subject"].get("key").is_some());
@@ -160,7 +160,8 @@ fn first_session_matches_replica_vectors() {
         let theirs = told.into_iter().filter(|(tag, _)| state(&held, *tag) > 0);
         found.insert(*stream, theirs.map(|(tag, _)| tag).collect::<BTreeSet<u64>>());
     }
-    // The initiator must send a state vector for each differing author that the responder holds.
+    // The initiator must send a summary of its records for each differing author that the responder
+    // holds.
     let vectors = lines.iter().find_map(|line| match line {
         Message::Have { vectors, .. } => Some(vectors.iter().map(|one| one.author).collect()),
         _ => None,
@@ -196,7 +197,7 @@ fn walk(session: &Value, mut see: impl FnMut(usize, usize, &Message, &[ReplicaMo
 
 /// The two sides alternate turns, and a session ends with `equal` or with both sides finished.
 #[test]
-fn turns_alternate_and_sessions_end() {
+fn sync_peers_alternate_turns_and_sessions_terminate() {
     for session in rows(&file("sync.json")["sessions"]) {
         let (mut speaks, mut finished) = (0, [false; 2]);
         walk(session, |_, from, message, _| {
@@ -222,10 +223,10 @@ fn turns_alternate_and_sessions_end() {
     }
 }
 
-/// In sessions with only certificates, grants and entries, every fingerprint, symbol, sketch and
-/// range sum can be recomputed from the sender's items.
+/// In sessions with only certificates, grants and entries, every set-reconciliation value
+/// (fingerprint, symbol, sketch and range sum) can be recomputed from the sender's items.
 #[test]
-fn message_values_match_sender_items() {
+fn sync_message_hashes_can_be_recomputed_from_senders_items() {
     let (mut plain, mut seen) = (0, BTreeSet::new());
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);
@@ -297,9 +298,9 @@ fn check_values(
     }
 }
 
-/// Each state vector in a `have` message must match the items that its sender holds.
+/// Each per-author summary in a `have` message must match the items that its sender holds.
 #[test]
-fn state_vectors_match_sender_items() {
+fn per_author_summaries_match_items_held_by_sender() {
     let (mut known, mut unknown, mut tags) = (0, 0, 0);
     for session in rows(&file("sync.json")["sessions"]) {
         let link = array(&session["handshake_hash"]);
@@ -328,7 +329,8 @@ fn author(link: &[u8; 32], held: &ReplicaModel, tag: u64) -> Option<Author> {
     held.authors().into_iter().find(|author| author_tag(link, &author.to_bytes()) == tag)
 }
 
-/// Asserts that a state vector matches the replica, and returns the number of entry tags checked.
+/// Asserts that a per-author summary matches the replica, and returns the number of entry hashes
+/// checked.
 fn check_vector(link: &[u8; 32], held: &ReplicaModel, author: Author, vector: &Vector) -> usize {
     let said = vector.held.as_ref().unwrap();
     let grants = held.grants(author);
@@ -358,7 +360,8 @@ fn check_vector(link: &[u8; 32], held: &ReplicaModel, author: Author, vector: &V
     tags
 }
 
-/// Every requested item must appear in the peer's state vector and arrive in the peer's next turn.
+/// Every requested item must appear in the peer's summary of its records, and arrive in the peer's
+/// next turn.
 #[test]
 fn requested_items_arrive_in_next_turn() {
     let mut wanted = 0;

@@ -34,7 +34,7 @@ fn record_vectors_decode_and_verify() {
 }
 
 #[test]
-fn headers_contradict_in_either_order() {
+fn contradiction_check_is_symmetric_for_proof_headers() {
     let network = network();
     let file = file("records.json");
     let mut proofs = 0;

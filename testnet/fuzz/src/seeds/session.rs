@@ -49,13 +49,14 @@ const FORCE: u8 = 1;
 const DIFFERS: u8 = 4;
 const BOTH_OWN: u8 = 0x18;
 const SHORT_MESSAGES: u8 = 0x20;
-/// Bit masks of the pool items that a replica holds.
+/// Bit masks that select which of the fixture's items a replica starts with.
 const ALL: u64 = u64::MAX;
 const NONE: u64 = 0;
 const SOME: u64 = 0x0f0f_5a5a_3c3c_9999;
 
-/// Returns two-replica inputs. Each has flags, filler authors and scopes, two pool masks, and a
-/// list of alterations (messages to skip, operation, arguments).
+/// Returns inputs that sync two replicas. Each has flags, a choice of extra authors and author
+/// ranges, a mask of each replica's items, and a list of message alterations (messages to skip,
+/// operation, arguments).
 fn pair_inputs() -> Vec<Vec<u8>> {
     let seed = |flags: u8, crowd: u8, pools: [u64; 2], changes: &[u8]| {
         let mut bytes = vec![PAIR_MODE | flags, crowd];
@@ -77,14 +78,14 @@ fn pair_inputs() -> Vec<Vec<u8>> {
         seed(0, small_scope(5, 2, 0), [SOME, ALL], &[]),
         seed(DIFFERS, small_scope(3, 2, 3), [SOME, !SOME], &[]),
         seed(0, small_scope(3, 3, 3), [NONE; 2], &[]),
-        // Drop the second part of a symbol stream.
+        // Drop the second part of a stream of set-reconciliation symbols.
         seed(0, 4, [NONE; 2], &[5, 0]),
         // Drop, duplicate, corrupt, truncate, replace, inject and reorder messages.
         seed(0, 3, [SOME, !SOME], &[1, 0, 2, 1, 3, 2, 9, 0, 0x10, 4, 3, 5, 0, 2, 4, 2, 4, 0]),
         seed(0, 5, [SOME, ALL], &[9, 5, 2, 4, 0, 3, 6, 8, 2, 40, 0, 1, 20, 6]),
     ];
-    // Add authors with extreme tags, which hashing practically never produces, to both sides'
-    // symbols.
+    // Add edge-case author ids, which hashing practically never produces, to both sides'
+    // set-reconciliation symbols.
     for tags in EXTREME_TAGS.chunks(4) {
         let mut changes = Vec::new();
         for (at, tag) in tags.iter().enumerate() {

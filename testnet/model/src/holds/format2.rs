@@ -17,19 +17,20 @@ pub const COMPLETES: &str =
 /// A deliberate bug in the escrow rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// Each attempt pays out under its own idempotency reference.
+    /// Each attempt to collect a bill pays out under its own idempotency key, so the bill can be
+    /// paid twice.
     SumOfAttempt,
     /// The gateway, and not the journal, checks that a hold is open.
     ChecksOutsideJournal,
-    /// Plain transfers still reach escrow accounts after activation.
+    /// Plain transfers still reach escrow accounts after journal format 2 is activated.
     EscrowTakesTransfers,
-    /// The conversion trusts the customer database over the postings.
+    /// The conversion to journal format 2 trusts the customer database over the journal's postings.
     IgnoresPostings,
-    /// A repeated conversion reopens a hold.
+    /// Repeating the conversion to journal format 2 reopens an escrow hold.
     AdoptsTwice,
-    /// A tick returns escrowed money whose terms are lost.
+    /// The periodic task returns escrowed money even though the bill's terms are lost.
     ExpiresWithoutTerms,
-    /// A tick never expires a hold.
+    /// The periodic task never expires an escrow hold.
     NeverExpires,
 }
 
@@ -48,7 +49,8 @@ enum Hold {
     Ended,
 }
 
-/// The complete model state: the format 1 state, and the journal's hold for each attempt.
+/// The complete model state: the format 1 state, and the journal's escrow hold for each attempt to
+/// collect the bill.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct State {
     world: World,
@@ -63,22 +65,23 @@ pub enum Step {
     Format1(Happening),
     /// Format 2 is activated.
     Activate,
-    /// The journal handles an input for the given attempt.
+    /// The journal handles an input for the given attempt to collect the bill.
     Decide(usize, Input),
 }
 
 /// The journal's inputs for a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// Opens a new attempt.
+    /// Opens a new escrow hold to collect the bill.
     Open,
     /// Pays this payer's share.
     Fund(usize),
-    /// Cancels the attempt.
+    /// Cancels the escrow hold.
     Void,
-    /// Expires the attempt if its deadline has passed.
+    /// Expires the escrow hold if its deadline has passed.
     Tick,
-    /// Converts a format 1 attempt, using the terms in the customer database.
+    /// Converts escrowed money from journal format 1 into a hold, using the bill's terms in the
+    /// customer database.
     Adopt,
     /// Two administrators return escrowed money whose terms are lost.
     VoidFrozen,
@@ -134,7 +137,8 @@ impl JournalHolds {
             (Input::Open, Hold::Absent)
                 if is_unused && !is_paid && !last.holds.contains(&Hold::Open) =>
             {
-                // An unfunded attempt whose terms were lost left no trace, so its number is reused.
+                // An attempt to collect the bill leaves no trace if nobody paid and its terms were
+                // lost, so its number is reused.
                 attempt.refusal_confirmed = false;
                 false
             }

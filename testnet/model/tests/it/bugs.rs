@@ -27,7 +27,7 @@ const BREAKS: [(Bug, &str); 14] = [
 
 #[test]
 #[ignore = "long: the model with each bug"]
-fn every_bug_has_invariant_counterexample() {
+fn model_checker_finds_counterexample_for_every_injected_bug() {
     for (bug, law) in BREAKS {
         let wanted = HasDiscoveries::AllOf(BTreeSet::from([law]));
         let checker = Bank { bug: Some(bug) }.checker().finish_when(wanted).spawn_bfs().join();
@@ -40,7 +40,7 @@ fn every_bug_has_invariant_counterexample() {
 }
 
 #[test]
-fn table_covers_every_bug_and_invariant() {
+fn counterexample_table_covers_every_bug_and_invariant() {
     let bugs: BTreeSet<Bug> = BREAKS.iter().map(|(bug, _)| *bug).collect();
     assert_eq!(bugs, BTreeSet::from(Bug::ALL));
     let broken: BTreeSet<&str> = BREAKS.iter().map(|(_, law)| *law).collect();

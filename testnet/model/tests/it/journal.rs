@@ -17,7 +17,8 @@ use hundi_model::rule::{Draw, Request, View};
 use hundi_model::world::requests;
 use std::collections::HashSet;
 
-/// Attempts with different entropy for a request whose result depends on the random payout order.
+/// Number of times to repeat, with different entropy, a request whose result depends on the random
+/// payout order.
 const DRAWS: u8 = 8;
 
 /// The journal state that is compared between the model and the real bank.

@@ -49,7 +49,7 @@ fn every_renewal_bug_violates_its_invariant() {
 
 #[test]
 #[ignore = "long: weeks of renewals"]
-fn isolated_market_accepts_at_most_one_limit() {
+fn offline_payee_accepts_at_most_spending_limit_despite_renewals() {
     assert_all_properties(Market::default());
     for bug in
         [market::Bug::HidesTheEnd, market::Bug::ForgetsWhatItHolds, market::Bug::TakesOldNews]
@@ -92,7 +92,7 @@ fn escrow_invariants_survive_journal_format_upgrade() {
 
 #[test]
 #[ignore = "long: every reachable state"]
-fn villages_converge_and_alerts_reach_all_nodes() {
+fn village_replicas_converge_and_freezes_reach_all_nodes() {
     assert_all_properties(Villages::default());
     for (bug, law) in [
         (villages::Bug::ReconcilesGuests, villages::EXPIRES),

@@ -170,7 +170,8 @@ impl Stage {
             None => Standing::Absent,
             Some(RealStanding::Contested) => Standing::Contested,
             Some(RealStanding::Provisional { from_guarantee, .. }) => Standing::Provisional {
-                // Checked through the account balances instead.
+                // The amount paid from the unused grant is checked through the account balances
+                // instead.
                 from_spare: 0,
                 from_guarantee: i8::try_from(from_guarantee.minor()).unwrap(),
             },
@@ -205,8 +206,8 @@ impl Stage {
         i8::try_from(bank.books().balance(real, payer.currency)).unwrap()
     }
 
-    /// Returns the state of a payer's review, and the running total at which its double spend
-    /// starts.
+    /// Returns the state of the bank's review of a payer's double spend, and the running total at
+    /// which the double spend starts.
     pub fn case(&self, bank: &Bank, author: Author) -> (Case, Option<i8>) {
         let Some(case) = bank.cases().get(&self.key(author)) else { return (Case::None, None) };
         let lowest = case.lowest.get(&SERIAL).map(|start| i8::try_from(start.minor()).unwrap());

@@ -27,7 +27,7 @@ use tokio_tungstenite::tungstenite::{self, Message};
 
 /// Maximum number of phones that are connecting at the same time.
 const CONNECTING_MAX: usize = 100;
-/// Interval between checks for due timers.
+/// Interval between checks for due timers on the simulated phones.
 const TICK: Duration = Duration::from_millis(100);
 
 struct Phone {
@@ -38,7 +38,8 @@ struct Phone {
     has_synced: bool,
 }
 
-/// The simulated phones, keyed by link. The n-th phone to connect uses the n-th customer's keys.
+/// The simulated phones, keyed by WebSocket connection. The n-th phone to connect uses the n-th
+/// customer's keys.
 pub(super) struct Phones {
     people: SocketAddr,
     network: Network,
@@ -104,8 +105,8 @@ impl Phones {
         self.run_until(|it| it.synced == count).await
     }
 
-    /// Submits a payment to the first phone over the last phone's link. Returns the time until the
-    /// payee receives it.
+    /// Submits a payment addressed to the first phone, using the last phone's connection. Returns
+    /// the time until the payee receives it.
     pub(super) async fn pay_first(&mut self, made: Made) -> Result<Duration> {
         let (begun, last) = (Instant::now(), *self.all.keys().last().context("nobody is there")?);
         self.links.send(last, [&[TAG_ITEM], &made.item[..]].concat()).await?;

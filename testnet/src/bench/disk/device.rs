@@ -41,7 +41,7 @@ pub(super) struct OpenCost {
 
 /// CPU time used to publish a batch of items.
 pub(super) struct PublishCost {
-    /// Time in the engine and the in-memory write overlay, in nanoseconds.
+    /// CPU time spent in the node engine and its in-memory write buffer, in nanoseconds.
     pub(super) applied_ns: u64,
     /// Time to commit the batch to disk, in nanoseconds.
     pub(super) stored_ns: u64,
@@ -56,7 +56,8 @@ pub(super) struct FreedMemory {
 }
 
 impl Device {
-    /// Opens the store in `dir` and loads a relay engine (one without keys) from it.
+    /// Opens the store in `dir`, and loads from it a node engine that has no keys and only relays
+    /// records.
     pub(super) fn open(dir: &Path, signer: &Signer) -> Result<(Self, OpenCost)> {
         PeakAlloc.reset_peak_usage();
         let before = PeakAlloc.current_usage();

@@ -14,13 +14,13 @@ use std::sync::Arc;
 
 const HANDSHAKE: [u8; 32] = [5; 32];
 
-/// Result of syncing the two copies.
+/// Result of syncing two copies of one device.
 pub(super) struct SyncStats {
     /// Bytes sent in both directions.
     pub(super) bytes: u64,
-    /// Peak memory of either session, in bytes.
+    /// Peak memory of the sync session on either copy, in bytes.
     pub(super) session_bytes: u64,
-    /// Number of copies that still lack entries afterwards.
+    /// Number of the two device copies that still lack entries after the sync.
     pub(super) unequal: u64,
 }
 

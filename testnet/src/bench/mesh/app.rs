@@ -59,7 +59,7 @@ impl Phone {
         self.await_disconnect(meanwhile)
     }
 
-    /// Waits until the app has closed its idle link.
+    /// Waits until the app has closed its idle connection to the bank.
     pub(super) fn await_disconnect(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
         wait_until("the app disconnects", || {
             meanwhile()?;

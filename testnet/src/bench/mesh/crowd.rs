@@ -69,7 +69,8 @@ pub(super) struct Phase {
     pub(super) phones_cpu: Duration,
 }
 
-/// The connected phones. Each pays the next one's wall code (a reusable payment request).
+/// The load generator's connected phones. Each pays the next phone's reusable payment request (wall
+/// code).
 pub(super) struct Crowd {
     orders: Vec<mpsc::Sender<PhoneCommand>>,
     wall_codes: Vec<Value>,
@@ -84,7 +85,7 @@ impl Crowd {
         address: SocketAddr,
         gateway_pid: u32,
     ) -> Result<Self> {
-        // Capacity for one unread event and one error per phone, the most there can be.
+        // Size the channel for the worst case: one unread event and one error per phone.
         let (report, events) = mpsc::channel(2 * devices.len());
         let wall_codes = vec![Value::Null; devices.len()];
         let mut crowd = Self { orders: Vec::new(), wall_codes, events, address, gateway_pid };

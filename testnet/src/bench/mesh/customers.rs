@@ -18,13 +18,15 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 const EXPIRY_DAYS: u32 = 3;
-/// Days for which a freeze must be broadcast: until the phone's spending grant and its claim period
-/// have expired.
+/// Number of days for which a phone's freeze must be broadcast: until its spending grant has
+/// expired and payees can no longer claim payments under it.
 const ALERT_DAYS: u32 = EXPIRY_DAYS + 7;
-/// Days until every phone would be frozen, at a tenth per year.
+/// Number of days in which every phone would be frozen once, at a rate of a tenth of all phones per
+/// year.
 const PHONE_DAYS: u32 = 3_650;
 
-/// Returns the number of phones frozen during the past year whose limits have expired.
+/// Returns the number of phones that were frozen during the past year and whose offline limits have
+/// since expired.
 pub(super) fn frozen_long_ago(customers: u32) -> u32 {
     customers / 10
 }
@@ -81,7 +83,7 @@ pub(super) fn seed(home: &Path, customers: u32) -> Result<()> {
 
 pub(super) struct Customers {
     count: u32,
-    /// The paying customers, each with the serial number of their newest spending grant.
+    /// The paying customers, each with the sequential number of their newest spending grant.
     active: Vec<(Person, u16)>,
     /// Number of phones frozen since the run started.
     frozen: u32,

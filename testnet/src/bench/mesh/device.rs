@@ -1,4 +1,5 @@
-//! Runs the web wallet's core (WebAssembly in a browser) natively, without the worker's networking.
+//! Runs the web wallet's Rust engine, normally WebAssembly in a browser, as native code without the
+//! web worker's networking.
 
 use anyhow::{Context, Result, bail};
 use hundi_browser::call::{Call, CallKind};
@@ -12,7 +13,7 @@ pub(super) struct Device {
     calls: u64,
     /// Outgoing frames, which the caller must send to the bank.
     pub(super) outbox: Vec<Vec<u8>>,
-    /// When the device next needs a tick, in Unix milliseconds.
+    /// Time at which the device's next timer is due, in Unix milliseconds.
     pub(super) wake_ms: Option<u64>,
 }
 

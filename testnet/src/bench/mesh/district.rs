@@ -1,4 +1,5 @@
-//! Compares payees' losses in a simulated district under per-village and full replication.
+//! Compares payees' losses in a simulated district when phones replicate only their own village's
+//! records, and when they replicate all records.
 
 use crate::bench::releases::summarise;
 use crate::sim::district::{VILLAGES, run_day, run_travelling_cheat};
@@ -15,7 +16,8 @@ const MIXES: [(&str, Releases); 3] = [
     ("villages", Releases::CURRENT.with_villages()),
 ];
 const SEEDS: u64 = 2;
-/// Number of villages that a passenger visits while the double spender travels to the next village.
+/// Number of villages with which a passing traveller's phone syncs while the double spender moves
+/// on to the next village.
 const STOPS: u32 = 2;
 
 pub(super) fn run(progress: &Progress, expectations: &mut Expectations) -> Result<Value> {

@@ -16,15 +16,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Number of phones connected to each bank. Kept low because each phone verifies every active
-/// freeze alert.
+/// Number of phones connected to each bank. Kept low because each phone verifies the signature of
+/// every freeze that is still in force.
 const PHONES: u32 = 200;
 const ROUNDS: u32 = 3;
 const GROWTH_PERCENT_MAX: u64 = 150;
 /// Maximum restart time, in milliseconds: the deadline for a gateway failover.
 const RESTART_MS_MAX: u64 = 30_000;
 
-/// Compares a bank of `customers` with one a hundredth its size, in phases of `duration`.
+/// Compares a bank with `customers` customers and one a hundredth its size. Each measurement lasts
+/// `duration`.
 pub(super) fn run(
     customers: u32,
     duration: Duration,
@@ -85,7 +86,8 @@ fn start(dir: &TempDir) -> Result<(Process, SocketAddr)> {
     customer_api::start(&Binaries::find()?.gateway, dir.path(), &dir.path().join("bank"))
 }
 
-/// Waits until the gateway has published the seeded records to its mesh node.
+/// Waits until the gateway has passed the pre-populated customers' signed records to its
+/// peer-to-peer node.
 fn await_records(gateway: &Process, size: u32) -> Result<()> {
     let staff = gateway.client().patient();
     wait_until("the gateway has published its records", || {

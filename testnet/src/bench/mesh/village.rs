@@ -29,14 +29,15 @@ const DAYS: usize = 14;
 /// responds.
 const SLOTS_PER_DAY: usize = 8;
 const SLOT_S: u64 = 86_400 / SLOTS_PER_DAY as u64;
-/// Time slots between a villager's payments: each pays, and so renews the offline limit, twice a
-/// day.
+/// Number of time slots between a villager's payments. Each villager pays, and so renews their
+/// offline limit, twice a day.
 const SLOTS_PER_PAYMENT: usize = SLOTS_PER_DAY / 2;
 /// Phones frozen per day across the bank: a tenth of a million phones per year.
 const FREEZES_PER_DAY: usize = 274;
-/// Number of villagers for each visitor who pays in the village per day.
+/// Ratio of villagers to the outside visitors who pay in the village each day.
 const VILLAGERS_PER_TRAVELLER: usize = 20;
-/// Duration of one contact, in seconds. Long enough for several sync sessions.
+/// Duration of one radio connection between the phone and its neighbour, in seconds. Long enough
+/// for several sync sessions.
 const CONTACT_S: u64 = 300;
 
 pub(super) fn run(progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
@@ -55,7 +56,7 @@ struct Village {
     keys: Keys,
     customers: u32,
     now: u64,
-    /// The villagers, each with the serial number of their newest spending grant.
+    /// The villagers, each with the sequential number of their newest spending grant.
     villagers: Vec<(Person, u16)>,
     neighbour: Node,
     phone: Node,
@@ -129,8 +130,9 @@ impl Village {
         Ok(outputs.records)
     }
 
-    /// Enrols a customer with an offline limit. With `is_alert`, the enrolment grant is not
-    /// published in the village, because a freeze alert, unlike a payment, travels without it.
+    /// Enrols a customer with an offline limit. Set `is_alert` for a customer who will only be
+    /// frozen: their enrolment record is then not published in the village, because a freeze,
+    /// unlike a payment, is relayed without it.
     fn enrol(&mut self, is_alert: bool) -> Result<Person> {
         let (number, network) = (self.customers, self.bank.network().id());
         self.customers += 1;
@@ -162,8 +164,8 @@ impl Village {
         self.submit(items)
     }
 
-    /// Makes the villagers due in this slot pay their whole limit to a neighbour, and renews the
-    /// limits.
+    /// Makes each villager who is scheduled for this time slot pay their whole offline limit to a
+    /// neighbour, and renews those limits.
     fn run_slot(&mut self, slot: usize) -> Result<()> {
         let count = self.villagers.len();
         let (due, mut items) =

@@ -21,7 +21,7 @@ pub(super) struct Wallet {
 }
 
 impl Wallet {
-    /// Joins the bank and stays connected.
+    /// Creates a wallet, enrols it at the bank and leaves it connected.
     pub(super) fn join(bank: &Bank, meter: &Meter, name: &str) -> Result<Self> {
         let mut wallet = Self {
             device: Device::new(name)?,
@@ -68,7 +68,8 @@ impl Wallet {
         self.call(CallKind::Clock { bank_ms }, &[]).map(|_| bank)
     }
 
-    /// Connects, and waits until a sync session has refreshed the list of freeze alerts.
+    /// Connects to the bank, and waits until a sync session has refreshed the list of frozen
+    /// phones.
     pub(super) fn connect(&mut self) -> Result<()> {
         self.sync_clock()?;
         let stream = TcpStream::connect(self.proxy)?;

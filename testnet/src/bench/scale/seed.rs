@@ -18,9 +18,10 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_node::home::Home;
 use std::path::Path;
 
-/// Number of inputs per atomic commit.
+/// Number of bank commands applied per atomic commit.
 const BATCH: usize = 50_000;
-/// One in this many escrow holds is a redeemed voucher batch. The rest are captured payments.
+/// One in this many generated escrow holds belongs to a redeemed voucher batch. The rest belong to
+/// completed payments.
 const SHEET_EVERY: u32 = 10;
 
 pub(in super::super) fn id(context: &str, number: u32) -> [u8; 16] {
@@ -66,7 +67,8 @@ pub(in super::super) fn fill_with<I: Iterator<Item = Input>>(
     )?;
     let (mut bank, mut tally) = load(&journal, &network, loaded.number)?;
     bank.turn_page().map_or(Ok(()), |page| journal.archive(&page))?;
-    // Detach the bank from its archive to skip the on-disk duplicate check. All references are new.
+    // Rebuild the bank without its on-disk event history, to skip the duplicate check. Every
+    // generated reference is unique.
     let detached =
         Bank::restore(network, Profile::default(), &bank.snapshot(), EventHistory::default());
     let mut bank = detached.context("a bank reads its own snapshot")?;

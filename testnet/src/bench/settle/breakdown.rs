@@ -19,7 +19,7 @@ pub struct Split {
     pub events: u64,
     /// Time from the first submission to the last response.
     pub wall: Duration,
-    /// Time under the write lock, by gateway.
+    /// Time that each gateway spent holding the journal's write lock.
     pub locks: Vec<LockTimes>,
     /// CPU time of all gateways and their clients.
     pub gateways_cpu: Duration,
@@ -28,7 +28,7 @@ pub struct Split {
 }
 
 impl Split {
-    /// Payments per second.
+    /// Returns the throughput, in payments per second.
     pub(super) fn per_s(&self) -> u64 {
         self.rate(self.wall)
     }
@@ -120,8 +120,8 @@ fn family_ticks(stat: &str, pid: u32) -> Option<u32> {
 mod tests {
     use super::*;
 
-    /// Builds a run of a million payments, so that each second in total is a microsecond per
-    /// payment.
+    /// Builds the totals of a million-payment run from times in seconds, so that each second equals
+    /// one microsecond per payment.
     fn run(gateways: usize, wall: u64, lock: [u64; 3], cpu: [u64; 2]) -> Split {
         let [catching_up, deciding, committing] = lock.map(Duration::from_secs);
         let [gateways_cpu, postgres_cpu] = cpu.map(Duration::from_secs);
@@ -131,20 +131,21 @@ mod tests {
     }
 
     #[test]
-    fn breakdown_yields_expected_throughput_bounds() {
+    fn throughput_bounds_are_computed_from_lock_and_cpu_times() {
         let one = run(1, 25, [0, 8, 12], [15, 20]);
         let row = run(4, 50, [4, 3, 5], [30, 20]).to_json(&one, 2);
         assert_eq!((&row["per_s"], &row["ratio"]), (&json!(20_000), &json!(0.5)));
         assert_eq!((&row["catching_up_us"], &row["hand_over_us"]), (&json!(16.0), &json!(2.0)));
         assert_eq!(row["payments_per_turn"], 2_500);
-        // 50 us of CPU on two cores; 20 us under the lock and 5 us of replay.
+        // Each payment costs 50 us of CPU, spread over two cores. With separate cores it would cost
+        // 20 us under the write lock plus 5 us of event replay.
         assert_eq!(row["computed"]["these_cores_per_s"], 40_000);
         assert_eq!(row["computed"]["own_cores_per_s"], 40_000);
         assert_eq!(one.to_json(&one, 2)["computed"]["own_cores_per_s"], 50_000);
     }
 
     #[test]
-    fn cpu_ticks_match_process_or_child() {
+    fn cpu_ticks_are_counted_only_for_process_and_children() {
         let stat = "12 (a) b) S 7 12 12 0 -1 4194304 90 0 0 0 1 20 300 4000 20 0 1 0";
         assert_eq!([12, 7, 1].map(|pid| family_ticks(stat, pid)), [Some(4_321), Some(4_321), None]);
     }

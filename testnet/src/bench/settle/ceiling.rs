@@ -19,17 +19,18 @@ use std::time::{Duration, Instant};
 
 /// Batch sizes to try, in signatures.
 const BATCHES: [usize; 5] = [512, 1_024, 2_048, 4_096, 8_192];
-/// Number of signatures verified one at a time in each round.
+/// Number of signatures verified one at a time in each measurement.
 const SINGLES: usize = 4_096;
-/// Number of signatures verified at each batch size in each round.
+/// Number of signatures verified at each batch size in each measurement.
 const BATCHED: usize = 16_384;
 /// Number of signatures that a thread takes at a time for unbatched verification.
 const SINGLES_AT_ONCE: usize = 64;
-/// Number of attempts when measuring the machine's current speed.
+/// Number of times the signature verification rate is measured to find the machine's current speed.
+/// The best result counts.
 const SPEED_ATTEMPTS: usize = 3;
-/// Size of one append, in bytes.
+/// Size of each file append in the fsync measurement, in bytes.
 const APPEND_BYTES: usize = 4_096;
-/// Duration of the append measurement in each round.
+/// Duration of each measurement of the fsync rate.
 const APPEND_TIME: Duration = Duration::from_millis(400);
 
 /// Signature verification speed of all cores combined.
@@ -41,7 +42,7 @@ pub struct Rate {
     pub cpu_ns: u64,
 }
 
-/// One sample of the hardware limits.
+/// One measurement of the machine's signature verification and fsync rates.
 #[derive(Clone, Debug)]
 pub struct Round {
     single: Rate,
@@ -154,23 +155,23 @@ fn fsyncs_per_s(dir: &Path) -> Result<u64> {
     Ok(u64::try_from(per_s)?)
 }
 
-/// Hardware limits, as medians over all rounds.
+/// The machine's signature verification and fsync rates, as medians over all measurements.
 #[derive(Clone, Copy, Debug)]
 pub struct Ceiling {
-    /// Number of rounds measured.
+    /// Number of measurements from which the medians were taken.
     pub rounds: u64,
     /// Rate of unbatched signature verification.
     pub single: Rate,
     /// Rate of batch verification at the fastest batch size.
     pub batched: Rate,
-    /// The fastest batch size.
+    /// The batch size, in signatures, that gave the fastest verification.
     pub batch: u64,
     /// Appends with fsync per second.
     pub fsync_per_s: u64,
 }
 
 impl Ceiling {
-    /// Computes the medians. Returns `None` if `rounds` is empty.
+    /// Computes the median rates of the measurements in `rounds`. Returns `None` if there are none.
     pub fn of(rounds: &[Round]) -> Option<Self> {
         let rate = |pick: &dyn Fn(&Round) -> Rate| Rate {
             per_s: median(rounds.iter().map(|round| pick(round).per_s)),
@@ -198,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ceiling_uses_medians_and_fastest_batch() {
+    fn hardware_limits_use_median_rates_and_fastest_batch_size() {
         let rate = |per_s| Rate { per_s, cpu_ns: 1_000_000 / per_s };
         let round = |per_s: u64| Round {
             single: rate(per_s),

@@ -27,7 +27,8 @@ use tokio::task::JoinHandle;
 /// Capacity of the queue of record batches awaiting publication, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
 
-/// Polling interval for pending checkpoints. Longer than the bank's wait for the next request.
+/// Interval between checks that the bank has signed all its checkpoints (statements of payment
+/// outcomes). Longer than the time that the bank thread waits for its next request.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time for which heap usage must stay constant before the engine counts as idle. Much longer than
@@ -135,8 +136,8 @@ impl Engine {
         done
     }
 
-    /// Waits until signed checkpoints cover every acknowledged payment. Returns at once if the
-    /// engine does not sign.
+    /// Waits until the bank has signed a checkpoint (statement of outcomes) for every acknowledged
+    /// payment. Returns at once if signing is disabled.
     ///
     /// # Errors
     /// Fails if the engine has stopped.

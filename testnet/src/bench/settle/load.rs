@@ -38,10 +38,10 @@ pub struct Row {
     pub clients: Option<usize>,
     /// Number of payments that received a response.
     pub payments: u64,
-    /// Number of payments whose response was anything but newly settled.
+    /// Number of payments that the bank did not report as newly settled.
     pub not_settled: u64,
-    /// Time from the first submission until every payment is acknowledged and checkpointed, in
-    /// nanoseconds.
+    /// Time from the first submission until the bank has acknowledged every payment and signed its
+    /// outcome, in nanoseconds.
     pub wall_ns: u64,
     /// CPU time of the whole process during the run, in nanoseconds.
     pub cpu_ns: u64,
@@ -222,17 +222,17 @@ pub struct Offered {
     pub most_per_s: u64,
     /// Offered load, in payments per second.
     pub per_s: u64,
-    /// Whether the engine kept up with the offered load in every round.
+    /// Whether the engine kept up with the offered load in every repetition of the measurement.
     pub kept_up: bool,
     /// Measured throughput and latency.
     pub row: Row,
-    /// The p99 latency of each round, in microseconds, in ascending order.
+    /// The p99 latency of each repetition of the measurement, in microseconds, in ascending order.
     pub rounds_p99_us: Vec<u64>,
 }
 
 impl Offered {
-    /// Returns the round with the median p99 latency, so that one unrelated disk stall does not
-    /// decide the result.
+    /// Returns the repetition with the median p99 latency, so that one unrelated disk stall does
+    /// not decide the result.
     pub(super) fn median(mut rounds: Vec<Self>) -> Option<Self> {
         rounds.sort_by_key(|round| round.row.latency_us.p99);
         let rounds_p99_us = rounds.iter().map(|round| round.row.latency_us.p99).collect();
@@ -318,7 +318,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn median_round_reports_any_overloaded_round() {
+    fn median_result_is_marked_overloaded_if_any_run_was() {
         let round = |p99, kept_up| {
             let latency_us = Spread { p99, ..Spread::default() };
             let row = Row {
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn arrival_gaps_average_requested_mean() {
+    fn random_arrival_intervals_have_requested_mean() {
         let mut rng = SeededRng::new(1);
         let sum: u64 = (0..100_000).map(|_| gap_ns(1_000_000, rng.next_u64())).sum();
         assert!((990_000..1_010_000).contains(&(sum / 100_000)), "{sum}");

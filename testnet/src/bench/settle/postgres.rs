@@ -67,7 +67,7 @@ pub struct Tried {
     pub gateways: usize,
     /// How payments were assigned to the gateways.
     pub routing: Routing,
-    /// The totals of each run.
+    /// Payment count, lock time and CPU time of each run.
     pub runs: Vec<Split>,
 }
 
@@ -89,7 +89,8 @@ pub struct Shared {
     pub batch: usize,
     /// Number of payments per run.
     pub payments: usize,
-    /// Results for pre-verified payments, per gateway configuration.
+    /// Results for payments whose signatures were verified in advance, for each gateway count and
+    /// routing strategy.
     pub by_gateways: Vec<Tried>,
     /// Payments per second of a single gateway, including signature verification.
     pub with_signatures: u64,

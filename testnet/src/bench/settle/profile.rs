@@ -24,23 +24,26 @@ use std::time::Instant;
 /// Time spent in each stage of settlement, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Stages {
-    /// Decoding and hashing the submitted items.
+    /// Time spent decoding and hashing the submitted payments, in nanoseconds.
     pub decode: u64,
-    /// Batch signature verification, on one core.
+    /// Time spent on batch signature verification on one core, in nanoseconds.
     pub verify: u64,
-    /// Key agreement with payers whose shared secret is not cached.
+    /// Time spent on key agreement with payers whose shared secret is not cached, in nanoseconds.
     pub agree: u64,
-    /// Decrypting the payment bodies.
+    /// Time spent decrypting the payment bodies, in nanoseconds.
     pub open: u64,
-    /// Drafting, signing and recording checkpoints, once per payer after all batches.
+    /// Time spent creating, signing and recording one checkpoint (statement of outcomes) per payer
+    /// after all batches, in nanoseconds.
     pub sign: u64,
-    /// The remaining settlement logic: rules, postings and the journal's hash chain.
+    /// Time spent in the remaining settlement logic (rules, postings and the journal's hash chain),
+    /// in nanoseconds.
     pub decide: u64,
-    /// Encoding events to determine their size, and copying them.
+    /// Time spent encoding journal events to determine their size, and copying them, in
+    /// nanoseconds.
     pub encode: u64,
-    /// CPU time in the store.
+    /// CPU time spent writing to the journal's store, in nanoseconds.
     pub store: u64,
-    /// Waiting for the disk.
+    /// Time spent waiting for disk writes to complete, in nanoseconds.
     pub wait: u64,
 }
 
@@ -73,9 +76,9 @@ pub struct Profile {
     pub batch: usize,
     /// Total number of payments.
     pub payments: u64,
-    /// Number of checkpoints signed for the payments.
+    /// Number of checkpoints (statements of outcomes) that the bank signed for the payments.
     pub checkpoints: u64,
-    /// Stage times, summed over all batches.
+    /// Time spent in each stage of settlement, summed over all batches.
     pub stages: Stages,
 }
 

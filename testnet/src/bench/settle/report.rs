@@ -38,17 +38,19 @@ const GATEWAY_BOUNDS: [&str; 6] = [
 const RATIO_MIN: u64 = 600;
 /// Maximum p99 latency at half of peak throughput, in microseconds.
 const HALF_P99_US_MAX: u64 = 50_000;
-/// Minimum pre-verified payments per second: the rate of a dedicated ledger database on comparable
-/// hardware.
+/// Minimum throughput for payments verified in advance, in payments per second. This is the rate of
+/// a dedicated ledger database on comparable hardware.
 const POSTINGS_MIN: u64 = 557_000;
-/// Minimum throughput when one account receives every payment, in thousandths of the normal rate.
+/// Minimum throughput when one account receives every payment, in thousandths of the throughput
+/// with many payees.
 const HOT_ACCOUNT_RATIO_MIN: u64 = 800;
-/// Minimum throughput at the end of the `growth` case, in thousandths of that at the start. Both
+/// Minimum throughput after the journal has grown, in thousandths of the initial throughput. Both
 /// are normalised by the machine's speed at the time.
 const GROWTH_MIN: u64 = 900;
-/// Maximum memory at the end of the `growth` case, in thousandths of that at the start.
+/// Maximum memory after the journal has grown, in thousandths of the initial memory.
 const GROWTH_MEMORY_MAX: u64 = 1_100;
-/// Number of steps compared at each end of the `growth` case. Enough to include a few snapshots.
+/// Number of measurements compared at the start and at the end of the journal's growth. Enough to
+/// include a few state snapshots.
 const GROWTH_STEPS_COMPARED: usize = 10;
 /// Maximum time to reopen and replay the grown journal, in milliseconds.
 const OPEN_MS_MAX: u64 = 5_000;
@@ -100,9 +102,9 @@ pub(super) struct Results {
     /// Results for already verified and decrypted payments: first to many accounts, then all to
     /// one.
     pub(super) postings: Vec<Row>,
-    /// Steps of the `growth` case, each with the cumulative number of settled payments.
+    /// Measurements taken as the journal grows, each with the number of payments settled so far.
     pub(super) growth: Vec<(u64, Row)>,
-    /// Results of reopening the store after the `growth` case.
+    /// Results of reopening and auditing the store after the journal has grown to its full size.
     pub(super) reopened: Option<StoreAudit>,
     /// Per-stage time breakdowns.
     pub(super) profiles: Vec<Profile>,
@@ -112,13 +114,14 @@ pub(super) struct Results {
     findings: Vec<String>,
 }
 
-/// Measurements at the end of the `growth` case, in thousandths of those at its start.
+/// Measurements after the journal has grown, in thousandths of their initial values.
 struct GrowthRatios {
-    /// Median throughput.
+    /// Ratio of final to initial median throughput, in thousandths.
     throughput: u64,
-    /// Median throughput, normalised by the machine's verification rate at the time.
+    /// Ratio of final to initial median throughput, in thousandths, normalised by the machine's
+    /// signature verification rate at the time.
     normalised_throughput: u64,
-    /// Peak memory.
+    /// Ratio of final to initial peak memory, in thousandths.
     memory: u64,
 }
 
@@ -209,22 +212,23 @@ impl Results {
         rows.chain(half).chain(growth)
     }
 
-    /// Returns a row's throughput in thousandths of the batch verification rate. Uses the rate
-    /// measured just before the row if there is one, otherwise that of the whole run.
+    /// Returns a measurement's throughput in thousandths of the batch signature verification rate.
+    /// Uses the rate sampled just before the measurement if there is one, otherwise that of the
+    /// whole run.
     fn ratio(&self, row: &Row) -> Option<u64> {
         let verified_per_s = row.verified_per_s.or(self.ceiling.map(|it| it.batched.per_s));
         (row.per_s() * 1_000).checked_div(verified_per_s?)
     }
 
-    /// Returns the throughput for pre-verified payments, and the single-account throughput in
-    /// thousandths of it.
+    /// Returns the throughput for payments verified in advance, and the ratio to it, in
+    /// thousandths, when all of them go to one account.
     fn postings(&self) -> Option<(u64, u64)> {
         let [spread, hot] = self.postings.as_slice() else { return None };
         Some((spread.per_s(), (hot.per_s() * 1_000).checked_div(spread.per_s())?))
     }
 
-    /// Compares the last steps of the `growth` case with the first. Skips the very first step, in
-    /// which the bank's caches are cold.
+    /// Compares the last measurements on the growing journal with the first ones. Skips the very
+    /// first, in which the bank's caches are cold.
     fn growth_ratios(&self) -> Option<GrowthRatios> {
         let (_, parts) = self.growth.split_first()?;
         let several = GROWTH_STEPS_COMPARED.min(parts.len() / 2);

@@ -312,7 +312,7 @@ fn sign_share(
 ) -> Result<Vec<SignedPayment>> {
     let mut signed = Vec::new();
     for (at, planned) in plan.iter().enumerate() {
-        // Each partition is sorted by payer index.
+        // This thread's list of phones is sorted by payer index.
         let Ok(place) = share.binary_search_by_key(&planned.payer, |(number, _)| *number) else {
             continue;
         };
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn payments_are_deterministic_without_self_payments() {
+    fn generated_payments_are_deterministic_and_never_to_self() {
         let dir = tempfile::tempdir().unwrap();
         let world = |name: &str, seed| World::new(&dir.path().join(name), seed, 5, 40).unwrap();
         let (one, same, other) = (world("a", 7), world("b", 7), world("c", 8));

@@ -4,20 +4,20 @@ use crate::bench::measure::Spread as Percentiles;
 use crate::sim::spread::{Links, Setting, Spread, Traffic, Wave};
 use serde::Serialize;
 
-/// Coverage levels whose times are reported, in percent of all nodes.
+/// Percentages of all nodes for which the time until a record reaches them is reported.
 const COVERAGE_PERCENTS: [u64; 4] = [50, 90, 99, 100];
-/// Coverage levels plotted on the curve, in percent of all nodes.
+/// Percentages of all nodes at which the propagation curve has a point.
 const CURVE_PERCENTS: [u64; 13] = [1, 5, 10, 20, 30, 40, 50, 60, 70, 80, 90, 99, 100];
 
 /// Propagation times of one kind of record.
 #[derive(Clone, Debug, Serialize)]
 pub struct Reach {
-    /// Number of propagations (waves) measured.
+    /// Number of records whose propagation was measured.
     pub waves: u64,
-    /// Number of propagations that ended before reaching every node.
+    /// Number of records that did not reach every node.
     pub unfinished: u64,
-    /// Median time to reach 50, 90, 99 and 100 % of the nodes, in milliseconds. `None` if any
-    /// propagation fell short of that level.
+    /// Median time for a record to reach 50, 90, 99 and 100 % of the nodes, in milliseconds. `None`
+    /// for a percentage that some record never reached.
     pub p50_ms: [Option<u64>; 4],
     /// 95th percentile of the time to reach 50, 90, 99 and 100 % of the nodes, in milliseconds.
     pub p95_ms: [Option<u64>; 4],
@@ -53,9 +53,10 @@ pub struct Row {
     pub payment: Reach,
     /// Propagation times of a double-spend proof, measured from the double spend.
     pub proof: Reach,
-    /// Transmissions per phone and payment above the idle baseline, in thousandths.
+    /// Extra transmissions per phone that one payment causes, compared with an idle network, in
+    /// thousandths.
     pub payment_transmissions_thousandths: u64,
-    /// Bytes per phone and payment above the idle baseline.
+    /// Extra bytes per phone that one payment causes, compared with an idle network.
     pub payment_bytes: u64,
     /// Transmissions per phone in an idle minute, in thousandths.
     pub quiet_transmissions_thousandths: u64,

@@ -57,7 +57,7 @@ const LOSS_COLUMNS: [&str; 10] = [
 pub(super) struct Results {
     /// One row per network configuration, in order.
     rows: Vec<Row>,
-    /// The worst loss for each partition count and spending pattern.
+    /// The worst double-spend loss for each number of network partitions and each spending pattern.
     losses: Vec<Loss>,
     expectations: Expectations,
 }
@@ -76,7 +76,8 @@ impl Results {
                 let what = format!("{name}: 99 % {what}, ms at p95");
                 self.expectations.at_most(what, measured, goal_ms);
             }
-            // With only chance encounters, some phones may never be reached.
+            // If phones connect only when they happen to meet, a record may never reach some of
+            // them.
             if row.setting.links != Links::Meetings {
                 let what =
                     format!("{name}: everybody comes to {what}; waves that did not get so far");

@@ -7,13 +7,15 @@ use crate::town::report::{Report, Table};
 use serde::Serialize;
 use serde_json::json;
 
-/// The reference run to which the CPU target applies: (phones, simulated minutes).
+/// Size of the reference simulation, to which the CPU time target applies: (phones, simulated
+/// minutes).
 const REFERENCE_RUN: (u32, u32) = (200, 60);
-/// Minimum number of payments in the reference run.
+/// Minimum number of payments in the reference simulation (200 phones for an hour).
 const PAYMENTS_MIN: u64 = 1_000;
-/// Minimum number of radio contacts in the reference run.
+/// Minimum number of radio connections in the reference simulation (200 phones for an hour).
 const CONTACTS_MIN: u64 = 20_000;
-/// Maximum CPU time of the reference run, including setup and recovery, in milliseconds.
+/// Maximum CPU time of the reference simulation (200 phones for an hour), including its setup and
+/// final fault-free phase, in milliseconds.
 const CPU_MS_MAX: u64 = 60_000;
 /// Reference machine speed, in signature verifications per second. CPU time is scaled to it before
 /// the target is checked.
@@ -67,8 +69,8 @@ pub struct Row {
     pub morning_ms: u64,
     /// CPU time of the main phase with faults, in milliseconds.
     pub storm_ms: u64,
-    /// CPU time of the recovery phase, claim expiry and final audit, in milliseconds. 0 if these
-    /// are skipped.
+    /// CPU time of the final fault-free phase, the expiry of payment deadlines and the audit, in
+    /// milliseconds. 0 if these are skipped.
     pub after_ms: u64,
     /// CPU time of the main phase per phone and simulated hour, in microseconds.
     pub node_hour_us: u64,

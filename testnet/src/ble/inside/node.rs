@@ -163,7 +163,8 @@ impl Node {
     }
 
     /// Pays once, then waits for the response without retrying. A payee that has stopped
-    /// advertising the request responds during a normal mesh sync, which another scan would block.
+    /// advertising the payment request responds during a normal background sync, which a second
+    /// Bluetooth scan would block.
     pub(super) fn pay_once(&self, uri: &str) -> Result<PayResult> {
         let start = Instant::now();
         let mut paid = self.pay(uri, SEARCH_S + 5)?;

@@ -21,7 +21,7 @@ const CONNECTED_LOG: &str = "owner::connections: a connection ";
 /// A scenario's entry point.
 type ScenarioFn = fn(&mut Guest) -> Result<Observations>;
 
-/// Returns a machine's scenarios with their names.
+/// Returns the named scenarios that run on this virtual machine configuration.
 pub(super) fn for_machine(machine: Machine) -> &'static [(&'static str, ScenarioFn)] {
     match machine {
         Machine::Pair => PAIR,

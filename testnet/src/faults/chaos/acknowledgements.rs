@@ -11,8 +11,8 @@ use hundi_people::Made;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Number of payments from earlier rounds that are rechecked at the bank after each restart. The
-/// final check covers all of them.
+/// Number of payments from before the previous fault that are rechecked at the bank after each
+/// restart. The final check covers all payments.
 const EARLIER_ENTRIES_CHECKED: usize = 32;
 
 /// All writes acknowledged so far, and the requests that went unanswered.
@@ -37,7 +37,7 @@ struct EntryAtBank {
 pub(super) type History = BTreeMap<String, Row>;
 
 impl AcknowledgementLog {
-    /// Records the responses from one round of load.
+    /// Records the responses that the load clients received around one injected fault.
     pub(super) fn record_round(&mut self, paid: &[DeviceResponses], handed_in: &GatewayResponses) {
         self.paid.extend(paid.iter().flat_map(|one| one.acknowledged.iter().cloned()));
         self.settled.extend(handed_in.acknowledged.iter().cloned());

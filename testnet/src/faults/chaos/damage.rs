@@ -123,7 +123,7 @@ impl DataDirectories {
     ) -> Result<()> {
         for number in 0..count {
             check_interrupted()?;
-            // Choose the gateway every other time, because it has two stores.
+            // Corrupt the gateway in half of the tests, because it has two stores.
             let at = if number % 2 == 0 { DEVICES } else { rng.index(DEVICES) };
             let copy = dir.join(format!("damaged-{number}"));
             copy_dir(&self.homes[at].0, &copy)?;
@@ -166,8 +166,8 @@ impl DataDirectories {
             (Err(error), _) => {
                 let error = format!("{error:#}");
                 let last = said.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-                // A clean refusal has an expected exit status, and its last log line names the
-                // store.
+                // A process that refuses to start cleanly exits with an expected status, and names
+                // the damaged store in its last log line.
                 let in_order = REFUSAL_STATUSES.iter().any(|status| error.contains(status));
                 let named = last.contains(&store.display().to_string());
                 facts.panics += u64::from(panicked);
@@ -203,7 +203,7 @@ fn check_device_intact(process: &Process, expected: &BTreeSet<String>) -> Result
     Ok(())
 }
 
-/// Returns whether the store can be opened in salvage mode.
+/// Returns whether the corrupted store can still be opened with the `salvage` recovery option.
 fn is_salvaged(store: &Path) -> bool {
     Store::open(store, StoreOptions { salvage: true, ..StoreOptions::default() }).is_ok()
 }

@@ -1,5 +1,5 @@
-//! Fault injection rounds: kills or pauses one process, or fills the disk or cuts the power for
-//! all. After each fault, checks that all acknowledged writes survived.
+//! Injects one fault at a time: kills or pauses one process, or fills the disk or cuts the power
+//! for all. After each fault, checks that all acknowledged writes survived.
 
 use super::acknowledgements::{AcknowledgementLog, is_settled_at_bank};
 use super::cluster::{Cluster, DEVICES, Victim};
@@ -15,17 +15,21 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant as Clock};
 
-/// Maximum time that an aimed kill waits for the victim's store to grow.
+/// Maximum time to wait for a process to write to its store, when a kill is timed to follow a
+/// write.
 const GROWTH_DEADLINE: Duration = Duration::from_millis(200);
-/// Number of kills out of ten that are aimed at the moment just after a write to the store.
+/// Number of kills out of ten that are timed to come just after a write to the store.
 const AIMED_OF_TEN: u64 = 7;
-/// Maximum delay from the store growing to an aimed kill, in microseconds.
+/// Maximum delay from a write to the store until a kill that is timed to follow it, in
+/// microseconds.
 const AIMED_DELAY_US_MAX: u64 = 300;
-/// Maximum delay from the victim's first request to an unaimed kill, in microseconds.
+/// Maximum delay from the first request to a process until it is killed at a random time, in
+/// microseconds.
 const KILL_DELAY_US_MAX: u64 = 60_000;
-/// Maximum duration of a pause, in milliseconds.
+/// Maximum time for which a process is paused with SIGSTOP, in milliseconds.
 const PAUSE_MS_MAX: u64 = 700;
-/// After one in this many kills, the victim's stores are checked offline before it restarts.
+/// After one in this many kills, the killed process's stores get an integrity check before it
+/// restarts.
 const OFFLINE_EVERY: u64 = 3;
 /// Free space left when the disk is filled, in bytes, so that a few more batches fit.
 const FREE_BYTES: u64 = 512 << 10;
@@ -183,7 +187,7 @@ impl Chaos {
     }
 
     /// Resubmits the unanswered payments before any new ones, as a phone would, because the bank
-    /// buffers few entries after a sequence gap.
+    /// buffers only a few payments that arrive ahead of a missing one.
     fn resubmit_unanswered(&mut self) -> Result<()> {
         let unanswered = std::mem::take(&mut self.memory.unanswered);
         if !unanswered.is_empty() {
@@ -239,8 +243,8 @@ fn wait_for_request(signals: &Signals) -> Result<()> {
     Ok(())
 }
 
-/// Waits briefly for a batch to be written to the store's segment. Timing out is harmless, because
-/// the kill is classified independently.
+/// Waits briefly for a batch to be written to the store's segment file. A timeout is harmless,
+/// because the kill's actual timing is determined afterwards.
 fn wait_for_growth(store: &Path) {
     let (before, deadline) = (segment_bytes(store), Clock::now() + GROWTH_DEADLINE);
     while segment_bytes(store) == before && Clock::now() < deadline {

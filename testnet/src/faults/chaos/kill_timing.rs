@@ -11,7 +11,7 @@ use std::time::Duration;
 /// more bucket holds longer times.
 const BUCKETS_US: [u64; 9] = [250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000];
 
-/// State of the victim's latest request at the time of a kill.
+/// State of a process's latest request at the moment when the process was killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KillPhase {
     /// No request was in flight.
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kill_lands_in_one_bucket() {
+    fn histogram_counts_each_kill_in_exactly_one_bucket() {
         let mut histogram = Histogram::default();
         for us in [0, 249, 250, 63_999, 64_000, 10_000_000] {
             histogram.count(KillPhase::BeforePersist, Duration::from_micros(us));

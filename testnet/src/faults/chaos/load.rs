@@ -91,7 +91,7 @@ pub(super) fn pay(
                 let received = is_received(&clients[payer], &id);
                 paid.acknowledged.push(Acknowledged { payer, payee, id, received });
             }
-            // Too many unsettled payments; wait for the bank to settle some.
+            // The payer has too many unsettled payments, so wait for the bank to settle some.
             Err(ClientError::Refused { .. }) => std::thread::sleep(LOOK_EVERY),
             Err(_) => {
                 paid.unanswered = Some(sent);

@@ -32,7 +32,8 @@ pub(super) struct Results {
     pub(super) recovered: u64,
     /// Corruptions after which the process neither started nor refused cleanly. Must be 0.
     pub(super) ended_badly: u64,
-    /// Refused stores that could still be opened in salvage mode.
+    /// Number of corrupted stores that prevented startup, but could be opened with the `salvage`
+    /// recovery option.
     #[serde(rename = "corruptions_salvaged")]
     pub(super) salvaged: u64,
     /// Processes that panicked and failed to start.
@@ -48,7 +49,7 @@ pub(super) struct Results {
     pub(super) contradictions: u64,
     /// Processes that failed to restart.
     pub(super) unopened: u64,
-    /// Audits and store checks that passed, out of `audits`.
+    /// Number of audits and store integrity checks that passed, out of `audits`.
     pub(super) audits_ok: u64,
     pub(super) audits: u64,
     /// Timing of the kills relative to in-flight requests.

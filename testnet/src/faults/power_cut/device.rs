@@ -9,11 +9,11 @@ use hundi_seeded::SeededRng;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Subject and key under which the last batch's number is stored.
+/// The two-part store key under which the last batch's number is stored.
 const COUNTER: (&[u8], &[u8]) = (b"counter", b"batch");
 /// Segment size, in bytes.
 const SEGMENT_BYTES: u64 = 64 * 1024;
-/// Compaction budget after each batch, in bytes.
+/// Maximum bytes of store compaction work after each batch.
 const COMPACTION_BYTES: u64 = 16 * 1024;
 
 type Contents = BTreeMap<(Vec<u8>, Vec<u8>), Vec<u8>>;

@@ -23,8 +23,8 @@ use std::path::Path;
 
 /// Start time of the bank, in Unix seconds.
 const START: u32 = 1_000_000;
-/// Maximum store batch size, in bytes. Small, so that large commits span several batches and can be
-/// cut between them.
+/// Maximum store batch size, in bytes. Small, so that large commits span several batches and a
+/// power cut can fall between them.
 const BATCH_BYTES_MAX: usize = 16 * 1024;
 /// The payer's offline spending limit, in minor units.
 const LIMIT_MINOR: u64 = 1_000_000_000;

@@ -37,27 +37,29 @@ pub(super) struct Counts {
     pub cuts: u64,
     /// Number of writers killed with the power on.
     pub kills: u64,
-    /// Cuts made while the writer was paused between writing a batch and acknowledging it.
+    /// Number of power cuts made while the writer was paused between writing a batch and
+    /// acknowledging it.
     pub cuts_between_persist_and_ack: u64,
-    /// Batches acknowledged before a cut.
+    /// Number of batches acknowledged before a power cut.
     pub acknowledged: u64,
-    /// Batches verified after a cut.
+    /// Number of batches verified after a power cut.
     pub batches: u64,
-    /// Cuts after which the store contained an unacknowledged batch.
+    /// Number of power cuts after which the store contained an unacknowledged batch.
     pub unacknowledged_found: u64,
-    /// Cuts that left a partly written batch, which recovery truncated.
+    /// Number of power cuts that left a partly written batch, which recovery truncated.
     pub torn_tails: u64,
-    /// Cuts after which the index had to replay batches from the segments.
+    /// Number of power cuts after which the store's index had to replay batches from the segment
+    /// files.
     pub indexes_caught_up: u64,
-    /// Cuts after which the index was rebuilt.
+    /// Number of power cuts after which the store's index was rebuilt.
     pub indexes_rebuilt: u64,
-    /// Compactions that freed space before a cut or a kill.
+    /// Number of store compactions that freed space before a power cut or a kill.
     pub freed: u64,
-    /// Cuts that lost acknowledged data.
+    /// Number of power cuts that lost acknowledged data.
     pub lost: u64,
-    /// Cuts after which the store could not be opened.
+    /// Number of power cuts after which the store could not be opened.
     pub unopened: u64,
-    /// Cuts after which the store's contents were inconsistent.
+    /// Number of power cuts after which the store's contents were inconsistent.
     pub contradictions: u64,
     /// Messages of the first `FAILURES_MAX` failures.
     pub failures: Vec<String>,

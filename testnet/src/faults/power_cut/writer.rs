@@ -22,12 +22,13 @@ pub struct Hold {
 }
 
 impl Hold {
-    /// Pauses after the segment is durable, before the index is written.
+    /// Returns a pause point after the batch's segment file is fsynced, but before the index is
+    /// written.
     pub(super) fn before_index(times: u64) -> Self {
         Self { phase: Phase::SegmentDurable, times }
     }
 
-    /// Pauses after the index is written, before it is synced.
+    /// Returns a pause point after the index is written, but before it is fsynced.
     pub(super) fn before_barrier(times: u64) -> Self {
         Self { phase: Phase::IndexWritten, times }
     }
@@ -98,8 +99,8 @@ fn write(options: WriterOptions) -> Result<()> {
     }
 }
 
-/// Returns a store observer that prints `holding` and blocks the committing thread permanently at
-/// `hold`.
+/// Returns a store callback that, at the pause point `hold`, prints `holding` and blocks the
+/// committing thread permanently.
 fn pause_observer(hold: Hold) -> Observer {
     let times = AtomicU64::new(0);
     Arc::new(move |_, phase| {

@@ -1,7 +1,8 @@
-//! An adversary that controls a payer and several payee accounts (mules), which the bank does not
-//! know to be related. The payer pays every mule with the same sequence number, so that the bank's
-//! guarantee must pay. The laundering variant also pays honest payees with that sequence number,
-//! while a mule refunds its payment before the double spend is detected.
+//! An adversary that controls a payer and several accomplice payee accounts (mules), which the bank
+//! does not know to be related. The payer pays every mule with the same sequence number, so that
+//! the bank must pay from its double-spend guarantee. The laundering variant also pays honest
+//! payees with that sequence number, while a mule refunds its payment before the double spend is
+//! detected.
 
 use super::super::identity::{Identity, START};
 use super::super::world::World;
@@ -16,13 +17,13 @@ use hundi_ledger::request::PaymentRequest;
 
 /// Number of payee accounts that the adversary controls.
 const MULES: u32 = 5;
-/// First key number for mules, above those of honest phones.
+/// First key index for the accomplice accounts (mules), above the indexes of honest phones.
 const MULE_KEYS: u32 = 1 << 22;
-/// Payment amounts, in minor units. `LARGE` nearly empties the reserve, so that the `SMALL` ones
-/// draw on the guarantee.
+/// Payment amounts, in minor units. `LARGE` nearly empties the payer's reserved funds, so that the
+/// bank must pay the `SMALL` ones from its double-spend guarantee.
 const LARGE: u64 = 9_900;
 const SMALL: u64 = 400;
-/// Maximum number of entries queued for the next link.
+/// Maximum number of log entries queued until the next peer connects.
 const WAITING_MAX: usize = 64;
 
 pub(in super::super) struct Colluder {
@@ -54,7 +55,7 @@ impl Colluder {
         Some(world.adversary_rngs.get_mut(&me)?.between(30_000, 240_000))
     }
 
-    /// Opens a separate customer account for each mule at the adversary's bank.
+    /// Opens a separate customer account for each accomplice at the adversary's bank.
     fn open_accounts(&mut self, world: &mut World, me: u32) {
         let bank = me % u32::from(world.scenario.banks);
         let Ok(currency) = Currency::new("INR") else { return };
@@ -78,7 +79,7 @@ impl Colluder {
         }
     }
 
-    /// Signs a payment to each mule, all with the same sequence number.
+    /// Signs a payment to each accomplice, all with the same sequence number.
     fn sign(&mut self, world: &mut World, me: u32) {
         self.signed = true;
         let Some(identity) = world.node(me).device.identity else { return };
@@ -118,8 +119,8 @@ impl Colluder {
         forge::payment(world, identity, &place, minor, request)
     }
 
-    /// Handles a payment request. A launderer pays every request with the same sequence number; a
-    /// plain colluder ignores it.
+    /// Handles a payment request. The refund-laundering variant pays every request with the same
+    /// sequence number; the plain variant ignores requests.
     pub(super) fn handle_request(
         &mut self,
         world: &mut World,

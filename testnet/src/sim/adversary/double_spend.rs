@@ -8,7 +8,7 @@ use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::record::entry::{Entry, SignedHeader};
 use hundi_ledger::request::PaymentRequest;
 
-/// Amount paid for a request that names none, in minor units.
+/// Amount paid when a payment request specifies no amount, in minor units.
 const DEFAULT_AMOUNT_MINOR: u64 = 40;
 /// Maximum number of payments queued for delivery.
 const WAITING_MAX: usize = 64;

@@ -11,11 +11,11 @@ use hundi_ledger::record::freeze::FreezeReason;
 
 /// Frames sent per link on each tick.
 const FRAMES_PER_TICK: u64 = 12;
-/// Number of keys that a crowder enrols. For a phone that replicates one author in four, those
-/// outside its scope exceed the number of such authors that it can store.
+/// Number of keys that a `Crowder` enrols and has frozen. Chosen to overflow the space that a phone
+/// replicating one author in four has for freezes of the other authors.
 const CROWD_MAX: u32 = 360;
 const CROWD_PER_TICK: u32 = 40;
-/// First key number for a crowder's keys, above those of other adversaries.
+/// First key index for a `Crowder`'s keys, above the indexes of other adversaries.
 const CROWD_KEYS: u32 = 1 << 23;
 /// First key number for keys that are not enrolled at any bank.
 const UNKNOWN_KEYS: u32 = 1 << 20;
@@ -65,8 +65,8 @@ impl CertifiedFlooder {
         let Some(identity) = world.node(me).device.identity else { return };
         for _ in 0..FRAMES_PER_TICK {
             let Some(rng) = world.adversary_rngs.get_mut(&me) else { return };
-            // Half use increasing sequence numbers that outrun the relay window; the rest use
-            // random low ones.
+            // Half of the entries use increasing sequence numbers, beyond the range that relays
+            // store; the rest use random low ones.
             let sequence = if rng.percent(50) {
                 self.sequence += 1;
                 self.sequence
@@ -79,8 +79,8 @@ impl CertifiedFlooder {
     }
 }
 
-/// Enrols many keys and reports each as lost. Even small phones store every freeze, so the attack
-/// tries to leave them no room for real payers.
+/// Enrols many keys and reports each as lost, so that the bank freezes them. Even phones with
+/// little storage keep every freeze, so the attack tries to leave them no room for real payers.
 #[derive(Default)]
 pub(in super::super) struct Crowder {
     enrolled: u32,

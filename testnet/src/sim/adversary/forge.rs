@@ -17,10 +17,11 @@ use hundi_ledger::seal::{self, ContentKey};
 use hundi_ledger::sync::TAG_ITEM;
 
 const TAG_OFFER: u8 = 16;
-/// Body size of a zero-amount entry, equal to that of a grant request.
+/// Body size of a zero-amount log entry, in bytes. Equal to that of a request for a spending grant.
 const FREE_BODY_BYTES: usize = 80;
 
-/// Header fields of a forged entry: its position in the log and in its grant's spending.
+/// Header fields of a forged log entry, such as its sequence number and the running total spent
+/// under its grant.
 #[derive(Clone, Debug)]
 pub(super) struct EntryFields {
     pub(super) sequence: u32,
@@ -163,8 +164,8 @@ pub(super) fn item_frame(entry: &Entry) -> Vec<u8> {
     [&[TAG_ITEM], Item::Entry(entry.clone()).encode().as_slice()].concat()
 }
 
-/// Encodes an entry as an offer frame for its payee, with the certificates, grants and checkpoint
-/// on node `me`'s disk.
+/// Encodes a log entry as a payment offer frame for its payee, with the certificates, grants and
+/// checkpoint on node `me`'s disk.
 pub(super) fn offer_frame(
     world: &mut World,
     me: u32,

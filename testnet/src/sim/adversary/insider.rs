@@ -9,9 +9,10 @@ use hundi_journal::input::Input;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::sync::TAG_ITEM;
 
-/// Maximum number of the twin's records kept for sending.
+/// Maximum number of records signed by the rogue bank instance that are kept for sending.
 const RECORDS_MAX: usize = 128;
-/// First PRNG stream number for twins: above those of devices and below those of banks.
+/// First PRNG stream number for rogue bank instances: above those of devices and below those of
+/// real banks.
 const TWIN_STREAMS: u32 = 1 << 23;
 
 #[derive(Default)]
@@ -28,7 +29,8 @@ impl TwoFacedBank {
         if let Some(twin) = &mut self.twin {
             let now_ms = world.now_ms();
             let entries = Self::entries(world, me, twin);
-            // `Resume` makes the twin keep signing, whatever the real bank has signed.
+            // `Resume` stops the rogue bank instance from halting over records that the real bank
+            // has signed.
             for input in [Input::Resume, Input::Submit { items: entries }, Input::Bulletin] {
                 twin.handle(now_ms, input, &mut world.trace);
             }
@@ -63,7 +65,7 @@ impl TwoFacedBank {
         keys.filter(own).filter_map(|key| device.disk.item(&key)).collect()
     }
 
-    /// Sends the twin's records to the peer if its node number is even.
+    /// Sends the rogue bank instance's records to the peer if the peer's node number is even.
     pub(super) fn link_up(&mut self, world: &mut World, me: u32, link: u64) {
         let Some(peer) = world.peer(me, link) else { return };
         if peer.is_multiple_of(2) {

@@ -19,7 +19,7 @@ pub(in super::super) enum Deviation {
     BreaksNeighbours,
     /// Encrypts the body with a key that the bank cannot derive.
     WrongKey,
-    /// Signs a long second branch of the log before revealing it.
+    /// Signs a long, conflicting second branch of the log before revealing it.
     LongBranch,
 }
 

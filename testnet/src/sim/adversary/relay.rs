@@ -45,7 +45,7 @@ impl SelectiveRelay {
     }
 }
 
-/// A payee that drops its replies to offers and its receipts.
+/// A payee that drops its own outgoing receipts and replies to payment offers.
 pub(in super::super) struct SilentPayee;
 
 impl SilentPayee {

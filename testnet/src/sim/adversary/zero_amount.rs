@@ -1,9 +1,9 @@
 //! Adversaries that abuse zero-amount log entries.
 //!
-//! A sweeper has its bank decide such entries with the sequence numbers of its earlier payments. It
-//! then shows the checkpoint to the payees, so that they treat their payments as decided. A forker
-//! pays normally, then signs many entries with its next sequence number, so that relays drop its
-//! earlier payments.
+//! A `Sweeper` submits such entries to its bank with the sequence numbers of its earlier payments.
+//! It then shows the bank's checkpoint to the payees, so that they treat their payments as already
+//! processed. A `Forker` pays normally, then signs many entries with its next sequence number, so
+//! that relays drop its earlier payments.
 
 use super::super::identity::START;
 use super::super::world::World;
@@ -17,11 +17,12 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
 use hundi_ledger::sync::TAG_ITEM;
 
-/// Zero-amount entries per sweep: one more than a bank checkpoint can list.
+/// Number of zero-amount log entries submitted per attack: one more than a bank checkpoint can
+/// list.
 const ENTRIES_PER_SWEEP: u32 = NAMES_DECIDED as u32 + 1;
 const PAYMENTS_PER_SWEEP: usize = 3;
 const SWEEPS_PER_RUN: u32 = 2;
-/// Number of conflicting entries that a forker signs with one sequence number.
+/// Number of conflicting log entries that a `Forker` signs with one sequence number.
 const EQUIVOCATIONS: u32 = 20;
 
 /// The position and running total at which a log's next entry starts.
@@ -61,17 +62,19 @@ impl LogEnd {
     }
 }
 
-/// Pays, has its bank decide more zero-amount entries than a checkpoint can list, then shows that
-/// checkpoint to the payees. Until then it withholds its own checkpoints.
+/// An adversary that pays, submits more zero-amount log entries to its bank than a checkpoint can
+/// list, then shows the resulting checkpoint to the payees. Until then it withholds its own
+/// checkpoints.
 #[derive(Default)]
 pub(in super::super) struct Sweeper {
     /// End of the log branch that was submitted to the bank.
     swept: LogEnd,
-    /// End of the log branch that payees have seen since the last sweep.
+    /// End of the log branch that payees have seen since the last submission of zero-amount
+    /// entries.
     paid: LogEnd,
     payments: Vec<(u32, Entry)>,
     sweeps: u32,
-    /// Whether the sweeper has stopped withholding its checkpoint.
+    /// Whether the adversary has stopped withholding its bank checkpoint from peers.
     shows_checkpoint: bool,
 }
 
@@ -126,7 +129,8 @@ impl Sweeper {
         self.offer(world, me);
     }
 
-    /// Offers each payment to its payee, if linked, with the checkpoint from the previous sweep.
+    /// Offers each payment to its payee, if connected, with the bank checkpoint that followed the
+    /// last submission of zero-amount entries.
     fn offer(&mut self, world: &mut World, me: u32) {
         for link in world.node(me).links.clone() {
             let Some(peer) = world.peer(me, link) else { continue };
@@ -138,7 +142,8 @@ impl Sweeper {
         }
     }
 
-    /// Drops outgoing frames with the sweeper's own checkpoint until its first sweep.
+    /// Drops outgoing frames that carry the adversary's own bank checkpoint, until it first submits
+    /// zero-amount entries.
     pub(super) fn rewrite_frame(
         &mut self,
         world: &mut World,

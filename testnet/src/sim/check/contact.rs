@@ -19,11 +19,12 @@ use hundi_ledger::record::entry::SignedHeader;
 use hundi_ledger::record::proof::Claim;
 use std::collections::BTreeMap;
 
-/// Minimum duration of a link, after which two peers that are in sync have exchanged everything.
+/// Time after which two connected peers that report being in sync are assumed to have exchanged
+/// everything.
 const CONTACT_MS: u64 = 180_000;
-/// Maximum delay until a bank's decision reaches all of its gateways.
+/// Maximum delay until a bank's decision on a payment reaches all of its gateways.
 const PUBLISHED_MS: u64 = 60_000;
-/// Time limit for a phone linked to its bank to receive all outcomes.
+/// Time limit for a phone connected to its bank to receive the outcomes of all its payments.
 const VISIT_MINUTES: u32 = 10;
 /// Number of phones that connect to the gateways at once.
 const VISITORS: usize = 100;
@@ -36,7 +37,8 @@ type Contact = (u64, u64);
 pub(in super::super) struct Contacts(BTreeMap<(u32, u32), Vec<Contact>>);
 
 impl Contacts {
-    /// Whether a whole contact lies between the two times, which may be given in either order.
+    /// Whether the phone started and finished a sync with the bank between the two times, which may
+    /// be given in either order.
     fn between(&self, node: u32, bank: u32, one_ms: u64, other_ms: u64) -> bool {
         let (from, until) = (one_ms.min(other_ms), one_ms.max(other_ms));
         let all = self.0.get(&(node, bank)).into_iter().flatten();
@@ -92,7 +94,8 @@ impl BankEvidence {
 }
 
 impl World {
-    /// Records a link as a contact if it kept a phone in sync with a running bank for long enough.
+    /// Records a link as a completed sync if it kept a phone in sync with a running bank for at
+    /// least `CONTACT_MS`.
     pub(in super::super) fn record_contact(&mut self, id: u64, link: &Link) {
         let now_ms = self.now_ms();
         for (phone, site) in [(link.ends[0], link.ends[1]), (link.ends[1], link.ends[0])] {
@@ -140,8 +143,8 @@ impl World {
         }
     }
 
-    /// Describes a settled payment that its payee does not show as settled, or a decided one that
-    /// its payer shows as pending.
+    /// Describes a payment whose outcome has not reached a wallet: settled but not shown as settled
+    /// by its payee, or processed by the bank but shown as pending by its payer.
     fn undelivered_outcome(&self, visitors: &[u32]) -> Option<String> {
         let mut keys = BTreeMap::new();
         for node in visitors {

@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 pub(in super::super) const INSPECT_MS: u64 = 600_000;
 
 impl World {
-    /// Checks every node's storage, and schedules the next check during the fault phase (storm).
+    /// Checks every node's storage use, and schedules the next check if faults are still being
+    /// injected.
     pub(in super::super) fn inspect(&mut self) {
         for node in 0..self.nodes.len() as u32 {
             self.check_storage_bound(node);
@@ -22,9 +23,10 @@ impl World {
         }
     }
 
-    /// Checks I8. Apart from its own payments, a device may store per author at most two entries
-    /// for each sequence number in the relay window, its share of the cache, and the undecided
-    /// entries that a wallet keeps for delivery.
+    /// Checks that a device's storage is bounded (invariant I8). Apart from its own payments, it
+    /// may store per author only: two log entries for each sequence number that relays accept, the
+    /// author's share of the cache, and the pending entries that a wallet keeps for delivery to the
+    /// bank.
     fn check_storage_bound(&mut self, node: u32) {
         let device = &self.nodes[node as usize].device;
         let Some(engine) = &device.engine else { return };

@@ -1,7 +1,8 @@
-//! Checks on durable journal events: transactions balance (I4), no grant pays more than its limit
-//! and guarantee (I3), and nothing is paid twice (I5). The journal's auditor does the accounting;
-//! it shares no code with the bank's rules, and is the only checker that verifies signatures, once
-//! each. Double-spend losses are checked in [`super::loss`].
+//! Checks on durable journal events: transactions balance (invariant I4), no spending grant pays
+//! more than its limit plus the bank's double-spend guarantee (I3), and nothing is paid twice (I5).
+//! The journal's auditor does the accounting; it shares no code with the bank's rules, and is the
+//! only checker that verifies signatures, once each. Double-spend losses are checked in
+//! [`super::loss`].
 
 use super::super::Invariant;
 use super::super::bank::Committed;
@@ -74,7 +75,8 @@ impl World {
             }
         }
         self.counters.settled += (books.settled.len() - settled) as u64;
-        // A compromised bank's journal may at any time import payments that its rogue twin settled.
+        // If the bank's keys were stolen, its journal may at any time import payments that the
+        // rogue instance settled.
         let number = self.hosts.get(bank as usize).map(|host| host.number);
         let is_compromised = number.is_some_and(|number| self.truth.compromised.contains(&number));
         if let Some(what) = books.losses.violation.take().filter(|_| !is_compromised) {
@@ -89,8 +91,8 @@ impl World {
         }
     }
 
-    /// Asserts that a bank about to publish has either stopped or has every operation from its
-    /// operations file in its journal.
+    /// Asserts that a bank does not publish from a stale journal: it must have halted, or its
+    /// journal must contain every deposit and hold in its second copy (the operations file).
     pub(in super::super) fn check_journal_is_current(&mut self, bank: u32) {
         let lacking =
             self.truth.books.get(bank as usize).map_or(0, |books| books.missing_operations.len());

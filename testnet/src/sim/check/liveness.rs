@@ -1,6 +1,6 @@
 //! Liveness checks, run after faults and adversaries have stopped. Honest payments must settle, and
-//! honest nodes must converge (I1, I2, I6). Once all claim periods have ended, the journals must
-//! follow the loss rule.
+//! honest nodes must converge (invariants I1, I2, I6). Once all claim deadlines have passed, the
+//! journals must follow the protocol's rule for who is paid after a double spend.
 
 use super::super::Invariant;
 use super::super::identity::START;
@@ -25,8 +25,8 @@ fn minutes_max(nodes: usize) -> u64 {
 }
 
 impl World {
-    /// Runs the recovery phase (calm): stops all faults, then requires settlement and convergence
-    /// within `minutes_max`.
+    /// Runs the recovery phase: stops all faults, then requires payments to settle and nodes to
+    /// converge within `minutes_max`.
     pub(in super::super) fn run_calm(&mut self) {
         self.end_storm();
         let honest = self.honest_nodes();
@@ -91,8 +91,9 @@ impl World {
                 }
             }
         }
-        // Full replication does not cross a filtering gateway, a small phone or a village boundary.
-        // Each component therefore needs its own chain of links, and its own path to the bank.
+        // Not all records pass through a gateway that filters them, a phone that stores only some
+        // authors, or a village boundary. Each group of nodes therefore needs its own chain of
+        // links, and its own path to the bank.
         let is_whole = |node: &u32| {
             let engine = self.nodes[*node as usize].device.engine.as_ref();
             engine.is_some_and(|engine| engine.replica().scope().bits() == 0)
@@ -171,8 +172,8 @@ impl World {
         Some((Invariant::Evidence, format!("nodes {first} and {other} hold other alerts")))
     }
 
-    /// Checks I1 and I6: the nodes must agree on the replicated core set and on the proven double
-    /// spenders. In a village, only its members' records count.
+    /// Checks that the nodes agree on the replicated records and on the proven double spenders
+    /// (invariants I1 and I6). A village's nodes need agree only on the records of its members.
     fn disagreement(&self, honest: &[u32]) -> Option<(Invariant, String)> {
         let engines = honest.iter().filter_map(|node| {
             let at = &self.nodes[*node as usize];
@@ -189,7 +190,8 @@ impl World {
             proven
         };
         let held = proven(engine);
-        // Phones that replicate only some authors are exempt: they need only unexpired alerts.
+        // Phones that replicate only some authors are exempt: they need only the unexpired freezes
+        // and double-spend proofs.
         let other = whole.iter().find(|(_, _, it)| proven(it) != held);
         if let Some((other, ..)) = other {
             let what = format!("nodes {first} and {other} hold other proofs");
@@ -237,9 +239,9 @@ impl World {
         claims.into_iter().find(|(_, claims)| contradicts(claims)).map(|(author, _)| author)
     }
 
-    /// Whether an entry still awaits its bank's decision, or `None` if no honest node would relay
-    /// it. A payee stores refused and late entries privately if they are beyond the relay window or
-    /// their grant has expired.
+    /// Whether a log entry still awaits its bank's decision, or `None` if no honest node would
+    /// relay it. That happens if its sequence number is too far ahead or its grant has expired;
+    /// only its payee then stores it.
     fn is_undecided(&self, honest: &[u32], author: &AuthorId, claim: &Claim) -> Option<bool> {
         let admitted = honest.iter().filter_map(|node| {
             let device = &self.nodes[*node as usize].device;
@@ -266,9 +268,9 @@ impl World {
             .map(move |key| format!("{one} has {key:?}"))
     }
 
-    /// Whether a node can learn a payment's outcome only from its bank. After the claim deadline, a
-    /// small phone stores nothing about the payer, and a filtering gateway sends relays no outcome.
-    /// The bank visit phase checks these cases instead.
+    /// Whether a node can learn a payment's outcome only by syncing directly with its bank, which a
+    /// later phase checks. After the claim deadline, a phone that replicates only some authors
+    /// stores nothing about the payer, and a gateway that filters records sends relays no outcome.
     fn learns_only_from_bank(&self, node: u32, known: &ObservedPayment) -> bool {
         let engine = self.nodes[node as usize].device.engine.as_ref();
         let is_cut_off = engine.is_some_and(|it| it.replica().is_outside(&known.author))
@@ -276,8 +278,8 @@ impl World {
         self.scenario.visits && self.claims_are_over(known) && is_cut_off
     }
 
-    /// Checks I2 before the claim deadline: an honest payer's payment must be settled, and each
-    /// party selected by `must_know` must have the outcome. Returns the violation, if any.
+    /// Checks that an honest payer's payment is settled before its claim deadline (invariant I2),
+    /// and that each party selected by `must_know` has the outcome. Returns the violation, if any.
     pub(super) fn unsettled(
         &self,
         id: &Hash,
@@ -325,8 +327,8 @@ impl World {
         None
     }
 
-    /// Whether a refusal is plausible: the payee refused, is unknown or dishonest, or had its key
-    /// cloned.
+    /// Whether the payee could have signed a refusal of this payment: it did refuse, is unknown or
+    /// dishonest, or had its key cloned.
     pub(super) fn may_refuse(&self, known: &ObservedPayment) -> bool {
         let copied = |payee: &Node| {
             let mut authors = payee.identities.iter().map(|it| it.author());
@@ -369,7 +371,8 @@ impl World {
         for node in 0..self.nodes.len() as u32 {
             self.cut_links(node);
         }
-        // A phone's last visit may have halted a restored bank, so run any pending operator visit.
+        // Syncing with the last phones may have halted a bank restored from a backup, so run any
+        // pending operator recovery.
         for bank in 0..self.hosts.len() as u32 {
             if self.hosts[bank as usize].operator_called {
                 self.recover_halted_bank(bank);
@@ -454,8 +457,8 @@ impl World {
         })
     }
 
-    /// Checks I2 at the end of the run: a payment that an honest payee accepted must be paid if it
-    /// reached the bank in time and precedes all of its payer's double spends.
+    /// Checks at the end of the run that a payment accepted by an honest payee was paid (invariant
+    /// I2), if it reached the bank in time and precedes all of its payer's double spends.
     fn loss_violation(
         &self,
         bank: &Bank,
@@ -480,8 +483,8 @@ impl World {
             Some(Outcome::Settled) => None,
             Some(Outcome::RejectedLate) if self.reached_late(&known.author, id) => None,
             Some(Outcome::RejectedUncovered) if above => None,
-            // The rogue twin settled the payment, so it counts as timely, but its reserve was
-            // already released.
+            // The rogue instance of a compromised bank settled the payment, so it counts as on
+            // time, but the real bank had already released the payer's reserved funds.
             Some(Outcome::RejectedUncovered)
                 if self.truth.compromised.contains(&known.author.bank)
                     && self.reached_late(&known.author, id) =>

@@ -1,8 +1,9 @@
-//! Checks the loss rule for double spending, using only durable journal events.
+//! Checks the rules for who is paid after a double spend, using only durable journal events.
 //!
-//! - All grants of one customer share one bank guarantee, and one payee gets at most half of it.
+//! - The bank guarantees a fixed amount beyond the payer's reserved funds. All grants of one
+//!   customer share one guarantee, and one payee gets at most half of it.
 //! - A payment that reaches the bank after its claim deadline is not paid.
-//! - No reserve is released to a double spender while a payee is still waiting.
+//! - No reserved funds are released to a double spender while a payee is still waiting.
 
 use hundi_journal::account::{CustomerId, Party};
 use hundi_journal::event::{Change, Event};
@@ -11,11 +12,12 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The guarantees of one bank's customers, and the amounts drawn from them.
+/// Tracks how much one bank guarantees to the payees of each customer's double spends, and how much
+/// of that it has paid.
 #[derive(Default)]
 pub(in super::super) struct Losses {
     customers: BTreeMap<PublicKey, CustomerId>,
-    /// The largest guarantee among each customer's grants, in minor units.
+    /// The largest double-spend guarantee among each customer's spending grants, in minor units.
     guarantees: BTreeMap<CustomerId, u64>,
     claims_until: BTreeMap<(PublicKey, Serial), u64>,
     /// Each entry's author, grant and arrival time. Zero-amount entries have no time, because they
@@ -27,9 +29,9 @@ pub(in super::super) struct Losses {
     pub(in super::super) settled_before: BTreeSet<Hash>,
     /// When the bank first detected a double spend by each author.
     contradicted: BTreeMap<PublicKey, u64>,
-    /// Contested entries that await payment, with their payers.
+    /// Log entries of double spenders that still await payment, with their payers.
     waiting: BTreeMap<Hash, PublicKey>,
-    /// Description of the first violation of the loss rule.
+    /// Description of the first violation of the rules for paying double spends.
     pub(super) violation: Option<String>,
 }
 
@@ -65,7 +67,8 @@ impl Losses {
                 self.waiting.remove(&entry);
                 match outcome {
                     Outcome::Settled => self.check_deadline(&entry),
-                    // A returned payment frees its share of the guarantee.
+                    // A reversed payment no longer counts against the bank's double-spend
+                    // guarantee.
                     Outcome::Returned => drop(self.provisional.remove(&entry)),
                     _ => {}
                 }

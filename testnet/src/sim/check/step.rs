@@ -19,7 +19,7 @@ use hundi_ledger::sync::TAG_ITEM;
 const TAG_OFFER: u8 = 16;
 
 impl World {
-    /// Checks that any entry of the sender's own in an outgoing frame is already durable (I7).
+    /// Checks that a node's own log entry in an outgoing frame is already on disk (invariant I7).
     pub(in super::super) fn check_outgoing_frame(&mut self, node: u32, bytes: &[u8]) {
         match bytes.split_first() {
             Some((&TAG_ITEM, item)) => self.check_outgoing_item(node, item),
@@ -32,7 +32,8 @@ impl World {
         }
     }
 
-    /// Checks that an honest node does not send its own entry before it is durable (I7).
+    /// Checks that an honest node does not send its own log entry before it is on disk (invariant
+    /// I7).
     pub(in super::super) fn check_outgoing_item(&mut self, node: u32, item: &[u8]) {
         let device = &self.nodes[node as usize].device;
         let Some(me) = device.identity.filter(|_| self.nodes[node as usize].is_honest()) else {
@@ -196,8 +197,8 @@ impl World {
         }
     }
 
-    /// Checks that loading the engine from summaries gives the same state as a full load. Runs on
-    /// one restart in four, because a full load verifies every stored item.
+    /// Checks that the engine's fast start from stored summaries gives the same state as loading
+    /// every item. Runs on one restart in four, because a full load verifies every stored item.
     pub(in super::super) fn compare_load_paths(&mut self, node: u32) {
         if self.disk_rngs[node as usize].below(4) != 0 {
             return;
@@ -223,12 +224,12 @@ impl World {
         }
     }
 
-    /// Whether the run is in the fault phase (storm), in which liveness is not required.
+    /// Whether the run is in the fault-injection phase, in which liveness is not required.
     pub(in super::super) fn is_stormy(&self) -> bool {
         self.phase == Phase::Storm
     }
 
-    /// Returns the number of the node's pending commands whose response matters.
+    /// Returns the number of the node's pending commands whose response needs follow-up.
     pub(in super::super) fn awaited_responses(&self, node: u32) -> usize {
         let wishes = self.nodes[node as usize].pending_commands.values();
         wishes.filter(|wish| !matches!(wish, PendingCommand::Other)).count()

@@ -37,13 +37,13 @@ pub(super) struct BankRecorder {
     proofs: BTreeMap<Hash, Vec<u8>>,
     /// Receipts submitted by the bank's gateways, by signer.
     receipts: BTreeMap<AuthorId, BTreeSet<Vec<u8>>>,
-    /// The last response about each entry, so that identical repeats are recorded once.
+    /// The bank's last response about each log entry, so that identical repeats are recorded once.
     last_answers: BTreeMap<[u8; 32], (Option<u8>, u64, bool)>,
     /// Account numbers assigned to payees who are not customers of this bank.
     strangers: BTreeMap<AuthorId, u64>,
 }
 
-/// Extracts the entry outcomes that one unit of work records in the journal.
+/// Extracts the outcomes of log entries that one atomic write records in the journal.
 pub(in super::super) fn outcomes(outputs: &Outputs, now: u64) -> Vec<Answer> {
     let steps = outputs.events.iter().flat_map(Event::steps);
     let decided = steps.filter_map(|step| match step {
@@ -55,7 +55,8 @@ pub(in super::super) fn outcomes(outputs: &Outputs, now: u64) -> Vec<Answer> {
     decided.collect()
 }
 
-/// Extracts the responses that one unit of work sends to the submitters of entries.
+/// Extracts the responses that the bank sends to the submitters of log entries after one atomic
+/// write.
 pub(in super::super) fn answers(bank: &Bank, outputs: &Outputs, now: u64) -> Vec<Answer> {
     let paid = |entry: &Hash| bank.entry(entry).map_or(0, |entry| entry.paid.minor());
     let told = outputs.verdicts.iter().filter_map(|verdict| match verdict {

@@ -38,14 +38,16 @@ impl Recorder {
             });
         }
         let keys = if whole { engine.keys(disk) } else { Vec::new() };
-        // A village's nodes converge only on the records of its members.
+        // A village's nodes converge only on the records of its members, so skip those of other
+        // authors.
         let is_village = node.device.village.is_some();
         let is_guest = |author| is_village && !replica.is_member(&author);
         for key in keys.into_iter().filter(|key| !key.author().is_some_and(is_guest)) {
             let Some(bytes) = shelf.item(&key) else { continue };
             let item = self.facts.items.note(&bytes);
             let in_core = match key {
-                // A wallet keeps its own pending payments even after its replica has dropped them.
+                // A wallet keeps its own pending payments even after they have left the replicated
+                // set.
                 Key::Entry(..) => entries.contains(&key),
                 Key::Receipt(..) => false,
                 _ => true,

@@ -16,15 +16,16 @@ use hundi_journal::record::Record;
 use hundi_ledger::money::{Amount, Currency};
 use std::collections::BTreeSet;
 
-/// A hold's payment code determines how it ends, so that two copies of the journal never end it
-/// differently.
+/// Payment codes that fix in advance how an escrow hold ends, so that two copies of the journal
+/// never end it differently.
 const CAPTURED: u16 = 0;
 const VOIDED: u16 = 1;
 const EXPIRES: u16 = 2;
 /// Lifetime of an expiring hold, in seconds.
 const HOLD_S: u64 = 300;
 
-/// An in-memory operations file.
+/// An in-memory operations file: a second copy of a bank's deposits and escrow holds, which
+/// survives the loss of its journal.
 #[derive(Clone, Default)]
 pub(in super::super) struct OperationsFile {
     /// The operations in order, and the customer that owns each device.
@@ -56,7 +57,8 @@ impl OperationsFile {
 }
 
 impl BankHost {
-    /// Whether the journal lacks anything that is in the operations file.
+    /// Whether the journal is stale, that is, lacks a deposit or hold that is in the operations
+    /// file.
     pub(super) fn is_behind(&self) -> bool {
         let (Some(file), Some(bank)) = (&self.file, &self.bank) else { return false };
         let (past, network) = (bank.past(), bank.network().id());
@@ -68,8 +70,8 @@ impl BankHost {
 }
 
 impl World {
-    /// Starts cash deposits at a bank, if the scenario has any. Half of such banks keep an
-    /// operations file.
+    /// Starts cash deposits at a bank, if the scenario has any. Half of such banks keep a second
+    /// copy of them in an operations file.
     pub(in super::super) fn start_cash_deposits(&mut self, bank: u32) {
         if self.scenario.ways.cash > 0 {
             let host = &mut self.hosts[bank as usize];
@@ -127,7 +129,8 @@ impl World {
         }
     }
 
-    /// Captures or voids each open hold as a staff member, according to its payment code.
+    /// Captures or voids each open escrow hold, acting as a staff member. The hold's payment code
+    /// selects which.
     fn end_holds(&mut self, bank: u32) {
         let (host, actor) = (&self.hosts[bank as usize], Actor::Staff(None));
         let open = host.bank.iter().flat_map(|it| it.open_holds());
@@ -150,8 +153,8 @@ impl World {
         }
     }
 
-    /// Halts the bank if its operations file is ahead of its journal. Otherwise brings the file up
-    /// to date.
+    /// Halts the bank if its journal lacks deposits or holds that are in its operations file.
+    /// Otherwise brings the file up to date.
     pub(in super::super) fn compare_with_file(&mut self, bank: u32) {
         let host = &mut self.hosts[bank as usize];
         if !host.is_behind() {

@@ -43,7 +43,7 @@ fn each_linter_reports_errors_in_new_files() {
 
 #[test]
 #[ignore = "lint: needs script-linters"]
-fn exempt_files_and_untyped_tests_pass() {
+fn linters_accept_exempt_files_and_untyped_test_scripts() {
     let (passed, printed) = lint(&[
         ("testnet/api.sh", "rm $1\n"),
         ("docs/deploy/to-broker.py", "import os\n"),

@@ -39,7 +39,7 @@ fn download_file(window: &Window<'_>, button: &str) -> (String, String) {
 
 #[test]
 #[ignore = "browser: needs chromium"]
-fn teller_reconciles_till_and_auditor_exports_journal() {
+fn teller_reconciles_cash_drawer_and_auditor_exports_journal() {
     let (desk, driver) = (BackOffice::open(), Driver::start().unwrap());
     let end = desk.end_of_last_month.clone();
     let (_, account) = desk.enrol_customer("Asha Verma", 11, 3_600);
@@ -110,7 +110,7 @@ fn teller_reconciles_till_and_auditor_exports_journal() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn namesakes_merge_and_feature_switch_blocks_payments() {
+fn staff_merge_duplicate_customers_and_disable_online_payments() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
     let wallet = bank.welcome(&driver, "Lakshmi Devi", false).unwrap();
@@ -150,7 +150,7 @@ fn namesakes_merge_and_feature_switch_blocks_payments() {
     meera.write("#field-why", "One person").unwrap();
     meera.press("Merge customers").unwrap();
     meera.sees("Pending approval").unwrap();
-    // The requester's open page shows the approval without a reload.
+    // The staff member who requested the merge sees its approval without reloading the page.
     let waiting: Value = bank.client().get("/v1/deeds?state=waits").unwrap();
     post(
         &format!("/v1/deeds/{}/second", waiting["deeds"][0]["id"].as_str().unwrap()),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn scored_limit_is_explained_and_held_payment_released() {
+fn staff_see_risk_based_limit_and_release_held_payment() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
     let shop =

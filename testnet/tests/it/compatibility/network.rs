@@ -48,8 +48,8 @@ pub(super) struct Bank {
     dir: PathBuf,
     number: u16,
     mesh: SocketAddr,
-    /// Proxy to the public listener. All joined devices share it, because their requests are signed
-    /// for a single public URL.
+    /// Proxy to the gateway's public listener. All devices enrolled with `hundi join` share it,
+    /// because their requests are signed for a single public URL.
     public: Rc<Uplink>,
     args: Vec<String>,
 }
@@ -93,7 +93,8 @@ impl Bank {
         Self { process, release, dir, number, mesh, public, args }
     }
 
-    /// Stops the gateway, and starts that of `release` on the same directory and addresses.
+    /// Stops the gateway, and starts the gateway binary of `release` on the same directory and
+    /// addresses.
     pub(super) fn restart_as(&mut self, release: Release) {
         self.process.stop().unwrap();
         self.release = release;

@@ -10,15 +10,16 @@ use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 
-/// Operations that share state, and are raced against each other.
+/// A payment feature under test: a group of operations that share state, and are run concurrently
+/// to provoke races.
 pub(super) struct Feature {
     pub(super) operations: &'static [Operation],
     /// Returns how much of a customer's money this feature currently holds.
     pub(super) held: fn(&Model, Customer) -> u64,
     /// Returns the times at which this feature's behaviour changes, such as expiry times.
     pub(super) deadlines: fn(&Model) -> Vec<u64>,
-    /// Generates an action that settles one outstanding obligation, if any is left. Called
-    /// repeatedly at the end of a run.
+    /// Generates an action that pays out one amount that this feature still owes, if any is left.
+    /// Called repeatedly at the end of a run.
     pub(super) redeem: Generator,
 }
 
@@ -33,10 +34,11 @@ pub(super) type Generator = fn(&Model, &mut Draw) -> Option<Action>;
 
 pub(super) struct Operation {
     pub(super) name: &'static str,
-    /// Occurrences per round.
+    /// Number of times that this operation appears in each shuffled round of test steps.
     pub(super) weight: usize,
     pub(super) generate: Generator,
-    /// Expected outcome names. Every run must reach the first, and the long run must reach all.
+    /// Names of the operation's possible outcomes. Every test run must produce the first, and the
+    /// long run must produce all.
     pub(super) outcomes: &'static [&'static str],
 }
 
@@ -49,7 +51,8 @@ pub(super) const fn operation(
     Operation { name, weight, generate, outcomes }
 }
 
-/// The name of the outcome, or why the response is wrong.
+/// Result of checking a response: the name of the outcome, or an error that explains why the
+/// response is wrong.
 pub(super) type Verdict = Result<&'static str>;
 type ResponseCheck = dyn Fn(&mut Model, &Response) -> Verdict;
 
@@ -87,13 +90,14 @@ impl Action {
 /// Source of random test inputs: a seeded PRNG and the customers' identities.
 pub(super) struct Draw {
     pub(super) random: SeededRng,
-    /// Makes [`Draw::pick`] return the newest candidate, so that racing actions collide.
+    /// Whether [`Draw::pick`] returns the newest candidate instead of a random one, so that
+    /// concurrent actions target the same object.
     pub(super) is_racing: bool,
     /// The gateways' wall-clock time, for signed device requests.
     pub(super) time: u64,
     pub(super) network: NetworkId,
     pub(super) accounts: Vec<String>,
-    /// The accounts' IDs in the payapp compatibility API.
+    /// The accounts' IDs in the compatibility API for `payapp` clients.
     pub(super) app_ids: Vec<String>,
     pub(super) phones: Vec<Arc<Mutex<Person>>>,
 }
@@ -128,7 +132,7 @@ impl Draw {
         (first, self.other_than(first))
     }
 
-    /// Returns a random amount below the review threshold.
+    /// Returns a random amount, in minor units, that is too small to trigger a manual risk review.
     pub(super) fn amount(&mut self) -> u64 {
         self.within(500..=9_000)
     }
@@ -138,8 +142,8 @@ impl Draw {
         format!("00{:014x}{:016x}", self.random.next_u64() >> 8, self.random.next_u64())
     }
 
-    /// Returns the index of a random item that satisfies `fits`, or of the newest such item during
-    /// a race.
+    /// Returns the index of a random item that satisfies `fits`, or of the newest such item when
+    /// generating concurrent actions.
     pub(super) fn pick<T>(&mut self, items: &[T], fits: impl Fn(&T) -> bool) -> Option<usize> {
         let fitting: Vec<usize> = (0..items.len()).filter(|at| fits(&items[*at])).collect();
         let newest = *fitting.last()?;

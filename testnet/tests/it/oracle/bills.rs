@@ -1,4 +1,5 @@
-//! Shared bills: the payee gets all shares or none (docs/reference/customer-api.md).
+//! Model of shared bills, which several customers pay together: the payee gets all shares or none
+//! (docs/reference/customer-api.md).
 
 use super::action::{Action, Draw, Feature, operation};
 use super::http::{Request, list, text};
@@ -93,8 +94,8 @@ fn pay(model: &Model, draw: &mut Draw) -> Option<Action> {
     Some(next_step(model, at, draw.pick_mostly_valid(&model.bills[at].shares, |it| !it.is_paid)?))
 }
 
-/// Returns the next action for a share: its payer first reads the bill, then accepts the payment
-/// request in it.
+/// Returns the next action for one payer's share of a bill: the payer first reads the bill, then
+/// accepts the payment request in it.
 fn next_step(model: &Model, at: usize, place: usize) -> Action {
     let Share { from, amount, request, .. } = model.bills[at].shares[place].clone();
     let Some(id) = request else { return read(model, at, place) };

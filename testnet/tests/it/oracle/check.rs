@@ -6,7 +6,7 @@ use super::{bills, offline, orders, payments};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-/// The accounts, holds and reviews that one gateway's staff API lists.
+/// The accounts, escrow holds and risk reviews that one gateway's staff API lists.
 pub(super) struct Observed {
     accounts: Value,
     holds: Value,
@@ -39,7 +39,7 @@ impl Observed {
                 accounts.iter().find(|it| it["account"] == *id).context("an account is gone")?;
             let shares = bills.iter().flat_map(|it| list(&it["hold"]["shares"]));
             let shares = shares.filter(|it| it["from"] == *id && it["is_paid"] == true);
-            // A fraud flag is a review without a payment.
+            // Skip the reviews that have no payment, which are fraud flags.
             let reviewed =
                 reviews.iter().filter(|it| it["account"] == *id && !it["payment"].is_null());
             let in_review = reviewed.map(|it| number(&it["payment"]["amount_minor"])).sum();
@@ -79,7 +79,7 @@ impl Observed {
     }
 }
 
-/// Checks that each voucher sheet with money left still belongs to its payer and holds the expected
+/// Checks that each voucher batch with money left still belongs to its payer and holds the expected
 /// amount.
 pub(super) fn sheets(client: &Client, model: &Model, ids: &[String]) -> Result<()> {
     for sheet in model.sheets.iter().filter(|it| it.held(model) > 0) {

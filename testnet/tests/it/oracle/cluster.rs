@@ -84,8 +84,9 @@ impl Cluster {
         self.path(&format!("installation-{}-{gateway}", self.installations))
     }
 
-    /// Switches to fresh directories that contain only keys and settings, and to an empty database.
-    /// The operations files and the mirror are kept.
+    /// Simulates a reinstallation: switches to fresh directories that contain only keys and
+    /// settings, and to an empty database. Keeps the gateways' recovery logs (operations files) and
+    /// the journal mirror.
     pub(super) fn install(&mut self) -> Result<()> {
         self.installations += 1;
         let store = self.create_store()?;
@@ -106,7 +107,7 @@ impl Cluster {
         if self.database.is_some() { self.command(&["migrate"]) } else { Ok(()) }
     }
 
-    /// Replaces the mirror's disk with an empty one.
+    /// Simulates the loss of the journal mirror by emptying its directory.
     pub(super) fn lose_mirror(&self) -> Result<()> {
         Ok(fs::remove_dir_all(self.path("disk"))
             .and_then(|()| fs::create_dir(self.path("disk")))?)
@@ -133,7 +134,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Runs `hundi-gateway` for the first gateway; file names are relative to the root. It must exit with 0.
+    /// Runs `hundi-gateway` on the first gateway's directory, and fails unless it exits with 0.
+    /// File names are relative to the test's root directory.
     pub(super) fn command(&self, args: &[&str]) -> Result<()> {
         let mut command = Command::new(Binaries::find()?.gateway);
         command.arg("--dir").arg(self.dir(0)).args(args).current_dir(&self.root);
@@ -155,7 +157,7 @@ impl Cluster {
     }
 
     /// Advances every gateway's clock by `seconds`. Only gateway `at` runs its periodic tasks and
-    /// signs bulletins meanwhile.
+    /// signs the bank's time bulletins meanwhile.
     pub(super) fn advance(&mut self, at: usize, seconds: u64) -> Result<()> {
         self.client.ok(at, &Request::staff("/v1/clock/advance", json!({ "seconds": seconds })))?;
         self.ahead_s += seconds;

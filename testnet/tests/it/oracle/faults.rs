@@ -18,10 +18,11 @@ use std::{fs, thread};
 
 pub(super) struct Fault {
     pub(super) name: &'static str,
-    /// Occurrences per round, with one gateway and with two.
+    /// Number of times that this fault appears in each shuffled round of test steps: with one
+    /// gateway, and with two.
     pub(super) weights: [usize; 2],
     pub(super) restarts: bool,
-    /// Injects the fault. Returns `false` if the current state gives no opportunity to.
+    /// Injects the fault. Returns `false` if it does not apply in the current state.
     pub(super) inject: fn(&mut Run) -> Result<bool>,
 }
 
@@ -91,8 +92,8 @@ fn kill(run: &mut Run) -> Result<bool> {
     kill_then(run, |_| Ok(()))
 }
 
-/// Kills the gateway, discards its data directory and restores from the mirror. The bank must still
-/// match the model.
+/// Kills the gateway, discards its data directory and restores it from the journal mirror. The bank
+/// must still match the model.
 fn lose_disk(run: &mut Run) -> Result<bool> {
     let restore = |cluster: &mut Cluster| cluster.install().and(cluster.command(&["restore"]));
     Ok(kill_then(run, restore)? && run.check().and_then(|()| probe(run))?)
@@ -159,7 +160,8 @@ pub(super) fn back_up(run: &mut Run) -> Result<bool> {
     run.cluster.command(&["backup", "backup"]).map(|()| true)
 }
 
-/// Downloads the bank's signed grants and checkpoints, which phones would hold after a sync.
+/// Downloads the bank's signed spending grants and checkpoints (statements of payment outcomes),
+/// which phones would hold after a sync.
 pub(super) fn collect_records(run: &mut Run) -> Result<()> {
     let (status, file) =
         run.cluster.client.send_once(0, &Request::staff("/v1/records", Value::Null))?;
@@ -169,8 +171,8 @@ pub(super) fn collect_records(run: &mut Run) -> Result<()> {
     Ok(())
 }
 
-/// Stops the gateways, discards their disks and rebuilds. The stop is graceful because a kill may
-/// lose the last second of the operations file.
+/// Stops the gateways, discards their disks and rebuilds the bank. The stop is graceful because a
+/// kill may lose the last second of the recovery log (operations file).
 fn restore(run: &mut Run) -> Result<bool> {
     collect_records(run)?;
     run.cluster.gateways.drain(..).try_for_each(Gateway::stop)?;
@@ -180,8 +182,8 @@ fn restore(run: &mut Run) -> Result<bool> {
     probe(run)
 }
 
-/// Kills the gateways and discards their disks right after a voucher or token is issued. The
-/// operations file must already contain it.
+/// Kills the gateways and discards their disks right after a voucher or offline token is issued.
+/// The recovery log (operations file) must already record the issue.
 fn crash_and_restore(run: &mut Run) -> Result<bool> {
     collect_records(run)?;
     let issuers: [(_, Generator); 2] =
@@ -211,7 +213,8 @@ fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
     run.cluster.command(&["rebuild", "--from-backup", "backup"])?;
     let args = ["rebuild", "phones", "--operations=operations-0", "--operations=operations-1"];
     match run.cluster.command(&args[..2 + run.cluster.size()]) {
-        // Debts and settlement windows cannot be restored until the late payments arrive.
+        // Debts and interbank settlements cannot be restored until the phones resubmit their
+        // payments, so this error is expected.
         Err(error) if are_phones_late && error.to_string().contains("MISSING") => {}
         rebuilt => rebuilt?,
     }

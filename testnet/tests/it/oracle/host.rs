@@ -1,5 +1,6 @@
-//! A gateway in a child process, so that it can be killed. The shipped `run` has no movable clock, so the child is this test
-//! binary. No other module of the test uses gateway code.
+//! Runs a gateway in a child process, so that it can be killed. The child is this test binary,
+//! because the clock of `hundi-gateway run` cannot be moved. No other module of this test uses
+//! gateway code.
 
 use anyhow::{Context, Result, bail};
 use hundi_gateway::app::build_with_options;
@@ -48,7 +49,7 @@ impl Gateway {
         self.reply().map(drop)
     }
 
-    /// Shuts down gracefully: `wait` closes the child's input.
+    /// Shuts the gateway down gracefully: `wait` closes the child's stdin, which makes it exit.
     pub(super) fn stop(mut self) -> Result<()> {
         let status = self.child.wait()?;
         status.success().then_some(()).with_context(|| format!("the gateway ended with {status}"))
@@ -65,7 +66,7 @@ impl Gateway {
 }
 
 impl Drop for Gateway {
-    /// Sends SIGKILL.
+    /// Kills the gateway process with SIGKILL.
     fn drop(&mut self) {
         drop(self.child.kill());
         drop(self.child.wait());

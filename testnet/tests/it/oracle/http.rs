@@ -65,7 +65,8 @@ impl std::fmt::Display for Request {
 pub(super) struct Response {
     pub(super) status: u16,
     pub(super) body: Value,
-    /// Whether an earlier attempt may have taken effect without a response.
+    /// Whether the request was retried, so that an earlier try may have taken effect without a
+    /// response.
     pub(super) is_resent: bool,
 }
 

@@ -15,13 +15,15 @@ pub(super) type Customer = usize;
 
 #[derive(Clone, Default)]
 pub(super) struct Model {
-    /// Simulated time. The gateways are ahead of it by the real duration of the run.
+    /// Simulated time, in Unix seconds. The gateways' clocks are ahead of it by the real duration
+    /// of the run.
     pub(super) now: u64,
-    /// Whether bank time is still catching up after a restore. Deadlines that have passed may then not count yet.
+    /// Whether the bank's signed time still lags behind the clock after a restore. If so, the bank
+    /// may not yet enforce deadlines that have passed.
     pub(super) is_bank_time_behind: bool,
     /// Whether the responses being checked came from concurrent requests.
     pub(super) is_racing: bool,
-    /// Each customer's money, including the part that is held.
+    /// Each customer's money in minor units, including amounts that are on hold or reserved.
     pub(super) owned: [u64; CUSTOMERS],
     pub(super) due_to_other_bank: u64,
     pub(super) paused: [bool; CUSTOMERS],

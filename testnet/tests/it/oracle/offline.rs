@@ -44,7 +44,7 @@ pub(super) struct Grant {
 
 #[derive(Clone)]
 struct SignedPayment {
-    /// `None` for a payee at the other bank.
+    /// The payee, or `None` for a payee at another bank.
     to: Option<Customer>,
     amount: u64,
     is_refused: bool,
@@ -68,19 +68,21 @@ fn held(model: &Model, customer: Customer) -> u64 {
     live(model, customer).filter(|it| !it.is_credit).map(|it| it.reserve).sum()
 }
 
-/// Returns the customer's total reserves, including those on credit.
+/// Returns the total that backs the customer's offline spending grants, including grants issued on
+/// credit.
 pub(super) fn reserved(model: &Model, customer: Customer) -> u64 {
     live(model, customer).map(|it| it.reserve).sum()
 }
 
-/// Returns how much credit the customer has drawn.
+/// Returns how much the customer has spent under offline grants issued on credit, in minor units.
 pub(super) fn drawn(model: &Model, customer: Customer) -> u64 {
     let lent = model.grants.iter().filter(|it| it.from == customer && it.is_credit);
     lent.map(|it| LIMIT - it.reserve).sum()
 }
 
-/// Updates the model after a rebuild. No signed record marks a grant as on credit, so grants issued
-/// after the backup become funded from the account. The customer's net position does not change.
+/// Updates the model after the bank is rebuilt from a backup. No signed record says that a spending
+/// grant was issued on credit, so such grants issued after the backup become funded from the
+/// account. The customer's net position does not change.
 pub(super) fn rebuild(model: &mut Model, backup: &Model) {
     for grant in model.grants.iter_mut().skip(backup.grants.len()).filter(|it| it.is_credit) {
         grant.is_credit = false;
@@ -88,8 +90,8 @@ pub(super) fn rebuild(model: &mut Model, backup: &Model) {
     }
 }
 
-/// Returns the payments and receipts that the bank has decided, which phones keep and resubmit in a
-/// recovery.
+/// Returns the payments and receipts that the bank has already processed, which phones keep and
+/// resubmit after the bank is restored.
 pub(super) fn decided_items(model: &Model) -> impl Iterator<Item = &Vec<u8>> {
     let promises = model.grants.iter().flat_map(|it| &it.promises);
     promises.filter(|it| it.outcome.is_some()).flat_map(|it| &it.items)

@@ -1,4 +1,5 @@
-//! Orders, with their captures, reviews and refunds (docs/reference/orders.md). No restore may lose one.
+//! Model of merchants' orders, with their captures, risk reviews and refunds
+//! (docs/reference/orders.md). Restoring the bank must never lose an order.
 
 mod state;
 
@@ -54,7 +55,7 @@ pub(super) fn in_review(model: &Model, payer: Customer) -> impl Iterator<Item = 
     amounts(model, payer, Processing)
 }
 
-/// Chooses an order, usually in one of these statuses. Racing actions all get the same order.
+/// Chooses an order, usually in one of these statuses. Concurrent actions all get the same order.
 fn choose(model: &Model, draw: &mut Draw, statuses: &[Status]) -> Option<usize> {
     let statuses: &[Status] =
         if draw.is_racing { &[Open, Processing, Authorized] } else { statuses };
@@ -65,8 +66,8 @@ fn by_merchant(order: &Order, verb: &str, body: Value) -> Request {
     Request::by(order.merchant, format!("/v1/orders/{}/{verb}", order.id), body)
 }
 
-/// Asserts a successful response that matches the modelled order. The comparison is skipped in a
-/// race, where the response may show a later change.
+/// Asserts a successful response that matches the modelled order. The comparison is skipped for
+/// concurrent requests, where the response may show a later change.
 fn expect_order(model: &Model, at: usize, response: &Response, outcome: &'static str) -> Verdict {
     ensure!(response.status / 100 == 2, "expected {outcome}, got {response}");
     if !model.is_racing {
@@ -94,7 +95,8 @@ fn create(model: &Model, draw: &mut Draw) -> Option<Action> {
     Some(Action::new(
         Request::by(merchant, "/v1/orders", body).with_key(&key),
         move |model, response| {
-            // A retry may get the first response, whatever the order's status is by now.
+            // A retry with the same idempotency key may return the original response, even if the
+            // order's status has changed since.
             if let Some(outcome) = model.succeed_once(&key, response)? {
                 return Ok(outcome);
             }
@@ -130,8 +132,8 @@ fn check_payment(
     let is_gone = |it: &&Payment| it.payer == payer && live.is_none_or(|live| live.id != it.id);
     for returned in order.payments.iter().filter(is_gone) {
         let code = if returned.stage == Stage::Declined { "declined" } else { "not-released" };
-        // The request matched the payer's earlier payment, whose hold was released before the
-        // response was sent.
+        // The bank treated this request as a duplicate of the payer's earlier payment, and a
+        // concurrent request cancelled that payment before the response was sent.
         if model.is_racing && response.refused(&[code, Open.code()]).is_ok() {
             return Ok("overtaken");
         }
@@ -217,8 +219,8 @@ fn review(model: &Model, draw: &mut Draw) -> Option<Action> {
                 }
                 response.expect(200).map(|()| outcome)
             }
-            // Declining or withdrawing a payment whose hold is already released may succeed as a
-            // no-op.
+            // Declining or withdrawing a payment whose held funds were already returned to the
+            // payer may succeed as a no-op.
             _ if !is_live && wanted != Stage::Approved && response.status == 200 => Ok("over"),
             _ => response.expect(409).map(|()| "over"),
         }
@@ -268,7 +270,8 @@ fn cancel(model: &Model, draw: &mut Draw) -> Option<Action> {
 fn refund(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick_mostly_valid(&model.orders, |it| it.refunded < it.captured)?;
     let Order { merchant, amount, .. } = model.orders[at];
-    // The refund amount may exceed what a partial capture paid.
+    // The generated refund may exceed what the merchant received, if only part of the order was
+    // captured.
     let (part, key) = ((!draw.one_in(4)).then(|| draw.within(amount / 8..=amount / 2)), draw.key());
     let request = by_merchant(&model.orders[at], "refunds", amount_body(part));
     Some(Action::new(request.with_key(&key), move |model, response| {

@@ -47,8 +47,8 @@ pub(super) const FEATURE: Feature = Feature {
     },
 };
 
-/// The bank's risk rule holds every payment above this amount for review. Ordinary test payments
-/// never add up to it.
+/// Amount above which the bank holds a payment for manual review, in minor units. Ordinary test
+/// payments never add up to it.
 pub(super) const REVIEW_ABOVE: u64 = 10_000_000;
 const HELD_MAX: usize = 10;
 
@@ -179,8 +179,8 @@ fn decision(model: &Model, at: usize, wanted: State) -> Action {
             response.expect(200).map(|()| "done")
         }
         state => {
-            // Declining or withdrawing a payment whose hold is already released may succeed as a
-            // no-op.
+            // Declining or withdrawing a payment whose held funds were already returned to the
+            // payer may succeed as a no-op.
             let is_moot = state != State::Released && wanted != State::Released;
             ensure!(
                 response.status == 409 || is_moot && response.status == 200,
@@ -191,8 +191,8 @@ fn decision(model: &Model, at: usize, wanted: State) -> Action {
     })
 }
 
-/// Generates a refund. Prefers partly refunded payments, because a restore has to keep their
-/// separate refunds apart.
+/// Generates a refund. Prefers partly refunded payments, to test that a restore keeps several
+/// refunds of one payment distinct.
 fn refund(model: &Model, draw: &mut Draw, state: State) -> Option<Action> {
     let fits = |it: &Payment| it.state == state && it.refunded < it.amount;
     let begun = draw.pick(&model.payments, |it| fits(it) && it.refunded > 0);

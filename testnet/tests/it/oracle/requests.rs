@@ -29,7 +29,8 @@ pub(super) struct MoneyRequest {
     is_paid: bool,
     ended_by: Option<Customer>,
     is_lost: bool,
-    /// Whether the bank acknowledged several conflicting concurrent answers to the request.
+    /// Whether the bank acknowledged conflicting concurrent responses to this money request, such
+    /// as accept and decline.
     is_contested: bool,
 }
 

@@ -11,13 +11,14 @@ use super::model::{CUSTOMERS, HOUR, Model};
 use anyhow::{Context, Result, bail, ensure};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Simulated seconds between steps. Long enough for a gateway's cache to pick up the other
+/// Simulated seconds between test steps. Long enough for a gateway's cache to pick up a second
 /// gateway's changes.
 const STEP_S: u64 = 2;
-/// No step runs within this many seconds before a deadline. A clock fault may shift time by three
-/// hours, and the rest allows for a slow machine.
+/// Safety margin before any expiry time, in seconds, in which no test step runs. A clock fault may
+/// shift time by three hours, and the rest allows for a slow machine.
 const MARGIN_S: u64 = 6 * HOUR;
-/// Maximum number of steps beyond the planned count for reaching every required outcome.
+/// Maximum number of extra test steps that a run may take to produce every required operation
+/// outcome.
 const EXTRA_STEPS_MAX: u64 = 20_000;
 
 #[derive(Clone, Copy)]
@@ -59,11 +60,12 @@ pub(super) struct Run {
     pub(super) cluster: Cluster,
     pub(super) model: Model,
     pub(super) draw: Draw,
-    /// The model at the time of the last backup.
+    /// The reference model's state at the time of the bank's last backup.
     pub(super) backup: Model,
     /// Earlier actions that may be retried at any time.
     pub(super) history: Vec<Action>,
-    /// The bank's signed records that phones have downloaded, kept for rebuilds.
+    /// The bank's signed records that phones have downloaded, kept for rebuilding the bank after
+    /// data loss.
     pub(super) records: BTreeSet<Vec<u8>>,
     plan: Plan,
     only: Option<String>,
@@ -108,8 +110,8 @@ impl Run {
         outcomes.iter().map(|outcome| (name, *outcome)).find(|it| !self.reached.contains_key(it))
     }
 
-    /// Returns whether this kind of step may help to reach a missing outcome. After the planned
-    /// steps, only such steps run.
+    /// Returns whether this kind of test step may produce a required outcome that has not occurred
+    /// yet. Only such steps run after the planned number.
     fn leads_to_missing(&self, kind: StepKind) -> bool {
         match kind {
             StepKind::Fault(it) => {
@@ -160,8 +162,8 @@ impl Run {
         }
     }
 
-    /// Settles every outstanding obligation that it can and lets the rest expire. Each balance must
-    /// then equal what its customer owns.
+    /// Pays out everything that is still owed and can be claimed, and lets the rest expire. Each
+    /// balance must then equal what its customer owns in the model.
     fn finish(&mut self) -> Result<()> {
         for feature in FEATURES {
             while self.attempt("redeem", feature.redeem)?.is_some() {}
@@ -213,7 +215,8 @@ impl Run {
                 response.to_string()
             );
         }
-        // Advancing the clock also makes this gateway read the other gateway's events.
+        // Advancing the clock also makes this gateway read any journal events that a second gateway
+        // wrote.
         let gateway = self.draw.index(self.cluster.size());
         self.advance(gateway, STEP_S)?;
         let observed = Observed::read(&self.cluster.client, gateway)?;
@@ -268,18 +271,19 @@ impl Run {
             .fold(time, |time, it| if it < time + MARGIN_S { time.max(it) } else { time })
     }
 
-    /// Advances the clock by at least `seconds`, and further until bank time (the time in the
-    /// latest bulletin) has caught up.
+    /// Advances the clock by at least `seconds`, and further until the bank's signed time, which
+    /// deadlines use, has caught up with it.
     pub(super) fn pass_time(&mut self, mut seconds: u64) -> Result<()> {
         faults::collect_records(self)?;
         for _ in 0..100 {
             seconds = self.clear_of_deadlines(self.model.now + seconds) - self.model.now;
             println!("{} time passes: {seconds} s", self.step);
             self.advance(0, seconds)?;
-            // A short step lets bank time recover from a small lag.
+            // Advance by one more hour, which lets the bank's signed time recover from a small lag.
             self.advance(0, HOUR)?;
             let mut lag = self.bank_time_lag()?;
-            // Bank time gains two hours for each hour in which a bulletin is signed.
+            // The bank's signed time reduces its lag by two hours for each hour that the clock
+            // advances.
             for _ in 0..lag.div_ceil(2 * HOUR) {
                 self.advance(0, HOUR)?;
             }

@@ -1,4 +1,5 @@
-//! The customers and the review rule that every run starts with.
+//! Creates the customers and the risk review rule that every run of the model-based test starts
+//! with.
 
 use super::action::Draw;
 use super::cluster::Cluster;
@@ -11,8 +12,9 @@ use hundi_seeded::SeededRng;
 use serde_json::json;
 use std::sync::{Arc, Mutex};
 
-/// Creates the customers and the review rule. Each customer gets an enrolled phone and a payapp
-/// login, which also works for the customer API.
+/// Creates the customers and the rule that holds large payments for review. Each customer gets an
+/// enrolled phone and a login for the payapp compatibility API, which also works for the customer
+/// API.
 pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
     let post = |path: &str, body| cluster.client.ok(0, &Request::staff(path, body));
     let status = cluster.read("/v1/status")?;

@@ -27,7 +27,7 @@ pub(super) const FEATURE: Feature = Feature {
     },
 };
 
-/// Customers with so much money that their tokens never lack funds.
+/// Customers with so much money that their offline payment tokens never lack funds.
 pub(super) const PAYERS: [Customer; 2] = [0, 1];
 const UNREPORTED_LIFE: u64 = 8 * DAY;
 const REPORTED_LIFE: u64 = 30 * DAY;
@@ -64,14 +64,16 @@ impl Token {
     }
 }
 
-/// The money set aside for a payer's tokens. The documentation gives only bounds on when a surplus
-/// is released, so the check accepts any amount within [`Cover::allowed`].
+/// The money reserved to back a payer's offline tokens. The documentation gives only bounds on when
+/// a surplus is returned, so the check accepts any amount within [`Cover::allowed`].
 #[derive(Clone, Default)]
 pub(super) struct Cover {
     amount: u64,
-    /// The part of `amount` that the latest token issue may have released.
+    /// The part of the reserved `amount` that the bank may have returned to the account when it
+    /// last issued tokens.
     surplus: u64,
-    /// The most that concurrent requests may have added, if each gateway set aside the same shortfall.
+    /// Maximum extra amount that concurrent requests may have reserved, if each gateway made up the
+    /// same shortfall.
     excess: u64,
     needed_until: u64,
     gone_by: u64,
@@ -93,7 +95,8 @@ impl Cover {
     }
 }
 
-/// Returns the total of a payer's reported tokens that shops have not collected yet.
+/// Returns the total of the offline tokens that a payer has reported as spent, but shops have not
+/// collected yet.
 fn owed(model: &Model, from: Customer) -> u64 {
     let waiting =
         model.tokens.iter().filter(|it| it.from == from && it.is_reported && it.is_good(model));
@@ -166,7 +169,7 @@ fn report(model: &Model, draw: &mut Draw) -> Option<Action> {
             return Ok(outcome);
         }
         if token.is_reported {
-            // Two gateways may both acknowledge one report.
+            // Two gateways may both acknowledge the same spent token as new.
             let also = if model.is_racing { "settled" } else { "duplicate" };
             return expect(response, &["duplicate", also]).map(|()| "repeated");
         }
@@ -196,7 +199,8 @@ fn collect_action(model: &Model, draw: &mut Draw, at: usize) -> Action {
         if model.paused[from] {
             return expect(response, &["later"]).map(|()| "paused");
         }
-        // Money that covers other reported tokens is left alone; the account pays any shortfall.
+        // Pay from the payer's reserved funds, except those that back other tokens reported as
+        // spent. The account pays any shortfall.
         let own = if model.tokens[at].is_reported { spent } else { 0 };
         let cover = model.covers[from].amount;
         model.covers[from].amount -=

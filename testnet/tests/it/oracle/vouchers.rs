@@ -1,5 +1,5 @@
-//! Voucher sheets that staff issue, and single vouchers that customers create
-//! (docs/guides/vouchers.md).
+//! Model of the voucher batches (sheets) that staff issue, and of single vouchers that customers
+//! create (docs/guides/vouchers.md).
 
 use super::action::{Action, Draw, Feature, Retry, Verdict, operation};
 use super::http::{Request, Response, list, number, text};
@@ -47,12 +47,13 @@ pub(super) struct Sheet {
     until: u64,
     is_own: bool,
     is_stopped: bool,
-    /// Whether the sheet is cancelled: its money stays held, and only signed claims are paid.
+    /// Whether the voucher batch is cancelled. Its money then stays on hold, and only shops with a
+    /// signed claim are paid.
     is_cancelled: bool,
-    /// Whether a restore lost the sheet from the customer database. It may already have been
-    /// printed, so the bank refuses to print it again.
+    /// Whether a restore lost this voucher batch from the customer database. It may already have
+    /// been printed, so the bank refuses to print it again.
     is_recovered: bool,
-    /// Each voucher's codes. Empty until the sheet is printed.
+    /// Each voucher's redemption codes. Empty until the batch is printed.
     printed: Vec<Value>,
     paid_to: Vec<Option<Customer>>,
 }
@@ -149,7 +150,7 @@ pub(super) fn make(_: &Model, draw: &mut Draw) -> Option<Action> {
     ))
 }
 
-/// A sheet's index in the model, and the voucher's index on that sheet.
+/// A voucher's position: its batch's index in the model, and its index within that batch.
 type Voucher = (usize, usize);
 
 fn pick(model: &Model, draw: &mut Draw) -> Option<Voucher> {
@@ -225,8 +226,8 @@ fn claim_action(model: &Model, draw: &mut Draw, (at, place): Voucher) -> Action 
     action.retry(Retry::Promptly)
 }
 
-/// Checks a redemption against the rule that only the first is paid, and updates the model. `word`
-/// is the outcome that the bank reported.
+/// Checks that only a voucher's first redemption is paid, and updates the model. `word` is the
+/// outcome that the bank reported.
 fn redeem(
     model: &mut Model,
     (at, place): Voucher,

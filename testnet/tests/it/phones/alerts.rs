@@ -16,7 +16,7 @@ fn shift_clock(window: &Window<'_>, hours: i32) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn till_shows_age_of_alerts_and_warns_after_a_day() {
+fn shop_wallet_shows_freeze_list_age_and_warns_when_stale() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     ravi.press("Get paid").unwrap();
@@ -47,7 +47,7 @@ fn till_shows_age_of_alerts_and_warns_after_a_day() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn refund_under_enrolment_grant_is_pending_until_settled() {
+fn refund_from_unfunded_shop_is_pending_until_settled() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // Without money, the shop gets no spending grant.
     let invitation = json!({ "name": "Ravi's Tea", "limit_minor": 100_000 });

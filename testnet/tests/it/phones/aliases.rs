@@ -1,11 +1,11 @@
-//! Payment aliases in the wallet.
+//! Tests payment aliases (handles such as `@asha.tea`) in the wallet.
 
 use hundi_testnet::harness::browser::Driver;
 use hundi_testnet::harness::test_bank::Counter;
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn rotated_alias_is_payable_only_as_saved_contact() {
+fn replaced_alias_is_rejected_but_saved_contact_still_works() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code = bank.dir().join("code.png");

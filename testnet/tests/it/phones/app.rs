@@ -33,7 +33,7 @@ fn invite(bank: &Counter, name: &str) -> String {
 impl Phone {
     fn start(settings: Value) -> Self {
         let phone = Self { app: Arc::default(), settings };
-        // The previous instance releases its store on another thread.
+        // Retry the start, because the app's previous instance releases its store asynchronously.
         until("the node starts", || phone.app.start(&phone.settings.to_string(), &DATA_KEY));
         phone.report(&[]);
         phone
@@ -132,7 +132,7 @@ impl Phone {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn closed_wallet_is_notified_once_per_payment() {
+fn background_app_is_notified_once_per_payment() {
     let bank = Counter::open().unwrap();
     let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
     ravi.post("/app/wake", json!({}));
@@ -148,7 +148,7 @@ fn closed_wallet_is_notified_once_per_payment() {
     assert_eq!(ravi.next_notification(), ["₹1200 has arrived", "from Asha"]);
     assert_eq!(ravi.account()["balance_minor"], 400_000 + 1_250 + 120_000);
 
-    // The background poll downloads no statement.
+    // The app's background poll for incoming payments does not download the account statement.
     let credits = |since: u32| -> Vec<Value> {
         let account =
             ravi.post("/v1/account", json!({ "about": format!("credits_since={since}") }));
@@ -195,7 +195,7 @@ fn app_recovers_from_keystore_failure_and_wrong_clock() {
         assert!(!phone.app.start(&settings.to_string(), key));
         assert_eq!(phone.call("/v1/join", json!({}))["refused"]["code"], "keystore");
     }
-    // A stale stored offset of 40 days simulates a system clock that was changed by that much.
+    // Store a clock offset of 40 days, to simulate a system clock that was changed by that much.
     let file = bank.dir().join("Asha/wallet/bank.json");
     let mut stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     stored["clock_ahead_ms"] = json!(-40 * 86_400_000_i64);
@@ -225,7 +225,7 @@ fn only_frozen_phone_can_delete_keys() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn integrity_signals_are_sent_on_join_and_change() {
+fn device_integrity_report_is_sent_on_enrolment_and_change() {
     let bank = Counter::open().unwrap();
     let asha = Phone::new(&bank, "Asha");
     let decision = || asha.get("/v1/phone")["mesh"]["integrity"].take();
@@ -238,7 +238,7 @@ fn integrity_signals_are_sent_on_join_and_change() {
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn phones_discover_and_relay_on_offline_wifi() {
+fn phones_discover_peers_and_relay_payments_on_offline_wifi() {
     Namespaces::run("app-wifi", |street| {
         let mut bank = Counter::open().unwrap();
         let phones = ["Asha", "Ravi", "Lata"].map(|name| Phone::joined(&bank, name).kill());
@@ -260,7 +260,7 @@ fn phones_discover_and_relay_on_offline_wifi() {
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn phones_pay_through_hub_and_reject_wrong_key() {
+fn phones_pay_through_village_hub_and_reject_wrong_key() {
     Namespaces::run("app-box", |street| {
         let mut bank = Counter::open().unwrap();
         let [asha, ravi] = ["Asha", "Ravi"].map(|name| Phone::joined(&bank, name));
@@ -302,7 +302,7 @@ fn laptop_joins_by_pasted_link_and_pays_app() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn bound_voucher_keeps_single_payee_after_crash() {
+fn signed_voucher_cannot_pay_second_shop_after_crash() {
     let bank = Counter::open().unwrap();
     let [asha, ravi, lata] = ["Asha", "Ravi", "Lata"].map(|name| Phone::joined(&bank, name));
     let (from, author) = (&asha.account()["account"], &asha.get("/v1/status")["author"]);
@@ -337,7 +337,7 @@ fn audit_runs_when_public_listener_is_set_by_flag() {
 
 #[test]
 #[ignore = "quick: needs page"]
-fn delegate_key_pays_offline_and_returns_unspent_funds() {
+fn delegated_spender_pays_offline_and_returns_unspent_funds() {
     let mut bank = Counter::open().unwrap();
     let [asha, ravi, shop] = ["Asha", "Ravi", "Shop"].map(|name| Phone::joined(&bank, name));
     let policy =

@@ -9,9 +9,9 @@ use serde_json::json;
 use std::fs::File;
 use std::process::{Child, Command, Stdio};
 
-/// A static Pix code.
+/// A reusable payment QR code for Pix, Brazil's instant payment system.
 const PIX: &str = "00020126580014br.gov.bcb.pix0136123e4567-e12b-12d1-a456-4266554400005204000053039865802BR5913Fulano de Tal6008BRASILIA62070503***63041D3D";
-/// Delivers the next payment to the bank, but hides the reply from the page.
+/// Script that delivers the next payment to the bank, but hides the reply from the page.
 const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; \
     Worker.prototype.postMessage = function (message) { \
       if (!message.body?.key) return post.call(this, message); \
@@ -41,7 +41,7 @@ fn scan(phone: &Window<'_>, code: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn wallet_deposits_withdraws_once_and_pays_upi() {
+fn wallet_deposits_retries_withdrawal_safely_and_pays_by_upi() {
     let (dir, gateway) = (tempfile::tempdir().unwrap(), Binaries::find().unwrap().gateway);
     let log = dir.path().join("sandbox.log");
     let mut command = Command::new(&gateway);

@@ -13,7 +13,8 @@ fn open_family(phone: &Window<'_>) {
     press_all(phone, &["until", "Family"]);
 }
 
-/// Scans the spender's code and invites them with a cap of ₹100 per payment.
+/// Makes `supervisor` scan the QR code of `spender` and invite them as a delegate or child, with a
+/// cap of ₹100 per payment.
 fn invite(bank: &Counter, supervisor: &Window<'_>, spender: &Window<'_>, kind: &str) {
     let code = bank.dir().join("account.png");
     open_family(spender);
@@ -38,7 +39,7 @@ fn type_pin(phone: &Window<'_>, prompt: &str, pin: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn approved_delegate_payment_names_owner_and_delegate() {
+fn approved_delegated_payment_shows_account_owner_and_spender() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
@@ -63,7 +64,7 @@ fn approved_delegate_payment_names_owner_and_delegate() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn minor_requests_exception_and_stays_locked_offline() {
+fn child_needs_approval_above_limit_and_cannot_disable_lock() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
@@ -106,7 +107,7 @@ fn minor_requests_exception_and_stays_locked_offline() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn delegate_pays_offline() {
+fn delegated_spender_can_pay_offline() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, ravi, shop] =
         ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());

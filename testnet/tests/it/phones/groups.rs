@@ -104,7 +104,7 @@ fn assert_balance(phone: &Window<'_>, sum: &str) {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn shared_bill_survives_edit_conflict_and_refusal() {
+fn shared_bill_survives_conflicting_edits_and_declined_share() {
     let (bank, driver, axe) =
         (Counter::open().unwrap(), Driver::start().unwrap(), AxeChecker::new());
     let all = enrol_phones(&bank, &driver, ["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
@@ -142,7 +142,8 @@ fn shared_bill_survives_edit_conflict_and_refusal() {
     asha.sees("Ravi: ₹1,300").unwrap();
     asha.press("Meena: ₹1,250").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("Which is right?")), "one sum").unwrap();
-    // An amount that cannot be parsed blocks the collection instead of being ignored.
+    // An amount that cannot be parsed blocks collecting the bill from the members, instead of being
+    // ignored.
     retype(asha, "sum", "12,50");
     asha.sees("12.50").unwrap();
     asha.press("Collect ₹1,250").unwrap();
@@ -211,7 +212,7 @@ fn shared_bill_survives_edit_conflict_and_refusal() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn travelling_member_syncs_bill_between_hubs() {
+fn travelling_group_member_syncs_bill_between_village_hubs() {
     Namespaces::run("groups", |street| {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let [mut east, west] =
@@ -391,7 +392,7 @@ fn group_debt_settles_offline_online_and_in_cash() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn new_member_replaces_guest_and_is_charged_once() {
+fn new_group_member_replaces_placeholder_and_is_charged_once() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [(asha, _), (ravi, _)] = &enrol_phones(&bank, &driver, ["Asha", "Ravi"]);
     open_groups(asha);

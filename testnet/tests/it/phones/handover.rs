@@ -206,7 +206,7 @@ impl Till<'_> {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn screens_match_settlement_in_every_link_state() {
+fn sale_screens_match_settlement_with_either_phone_offline() {
     let seed = std::env::var("HUNDI_TILL_SEED").unwrap_or_default();
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());

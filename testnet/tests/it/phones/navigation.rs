@@ -80,7 +80,7 @@ fn payer_keeps_navigation_state_and_pays_again_offline() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn naira_wallet_joins_with_lock_and_formats_amounts() {
+fn naira_wallet_offers_lock_on_enrolment_and_formats_amounts() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let invitation = json!({ "name": "Ngozi", "currency": "NGN", "limit_minor": 10_000, "fund_minor": 25_000_000 });
     let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
@@ -128,7 +128,7 @@ fn legacy_vouchers_are_migrated_and_encrypted() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn group_handles_guest_late_joiner_and_refund() {
+fn bill_splitting_handles_guest_late_joiner_and_refund() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [asha, bilal] = ["Asha", "Bilal"].map(|it| bank.welcome(&driver, it, false).unwrap());
     let press_all = |buttons: &[&str]| buttons.iter().for_each(|it| asha.press(it).unwrap());

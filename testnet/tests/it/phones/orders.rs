@@ -1,4 +1,4 @@
-//! Paying orders with the wallet.
+//! Tests paying merchants' orders with the wallet.
 
 use super::{PHONE, copy_codes, paste, wait_until_cached};
 use hundi_testnet::harness::browser::Driver;

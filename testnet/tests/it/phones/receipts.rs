@@ -47,8 +47,8 @@ fn offline_shop_counts_online_payment_once() {
     ravi.until(is_reported, "the bank's report").unwrap();
     ravi.sees("today ₹800").unwrap();
 
-    // Links from older wallets are not marked as reusable. A saved payee's link must still be
-    // updated when a newer one is scanned.
+    // Payment links from older wallets are not marked as reusable. A saved payee's link must still
+    // be updated when a newer one is scanned.
     let wall = |days: u32| {
         let body = json!({ "standing": true, "expires_s": days * 86_400 });
         let script =

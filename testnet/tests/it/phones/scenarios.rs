@@ -1,5 +1,5 @@
-//! Wallet scenarios: a multi-part payment, the daily summary, money requests, the passkey lock,
-//! logging in a laptop, and the install prompt on iOS.
+//! Wallet scenarios: a payment split over several spending grants, the daily summary, money
+//! requests, the passkey lock, logging in a laptop, and the install prompt on iOS.
 
 use super::{copy_codes, paste, pay, request_payment, save_screenshot, wait_until_cached};
 use crate::accessibility::AxeChecker;
@@ -143,7 +143,7 @@ fn money_request_is_declined_paid_and_refunded() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe"]
-fn lock_guards_large_payments_and_laptop_login() {
+fn large_payments_and_laptop_login_require_unlocking_wallet() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // WebAuthn needs a host name, not an IP address.
     let address = format!("http://localhost:{}", bank.people().unwrap().port());
@@ -206,7 +206,8 @@ fn lock_guards_large_payments_and_laptop_login() {
     ravi.press("No").unwrap();
     film(&seen, &[]).unwrap();
 
-    // The wallet keeps no portal token, so every visit to the customer portal needs the lock.
+    // The wallet stores no session token for the customer portal, so every visit requires unlocking
+    // it with the passkey.
     for button in ["until", "Your account", "Open it at your bank"] {
         asha.press(button).unwrap();
     }
@@ -231,11 +232,11 @@ fn lock_guards_large_payments_and_laptop_login() {
     asha.sees("Sent. Do not pay again").unwrap();
 }
 
-/// A phone can choose the login code that it approves, but cannot use that to create a more
-/// privileged kind of token.
+/// A phone can choose the login QR code that it approves, but cannot use that to create a more
+/// privileged kind of session token.
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn login_code_cannot_create_other_token_kind() {
+fn qr_login_cannot_create_more_privileged_token() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
     for (token, status) in [("owner-chosen", 401), ("scanned-chosen", 200)] {

@@ -1,4 +1,4 @@
-//! The statement screens of a customer who has only a wallet.
+//! Tests the account statement screens of a customer who has only a wallet.
 
 use super::save_screenshot;
 use crate::accessibility::AxeChecker;

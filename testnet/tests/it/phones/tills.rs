@@ -1,4 +1,4 @@
-//! Two phones of one shop, and the merchant view that shows both.
+//! Tests a shop with two phones as points of sale (tills), and the merchant view that shows both.
 
 use super::{pay, request_payment, save_screenshot};
 use crate::back_office::click_link;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn merchant_view_sums_per_till_totals() {
+fn merchant_view_sums_sales_of_both_shop_phones() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     bank.set(&format!("time_zone = {:?}", crate::midday_zone())).unwrap();
     let front = bank.welcome(&driver, "Ravi's Tea", false).unwrap();

@@ -49,7 +49,7 @@ fn wait_for_activation(phone: &Window<'_>) {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn update_activates_on_next_load() {
+fn wallet_update_activates_on_next_page_load() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     fetch_next(&mut bank, &ravi);
@@ -62,7 +62,7 @@ fn update_activates_on_next_load() {
 
 #[test]
 #[ignore = "browser: needs chromium, page"]
-fn update_keeps_scanned_link_on_screen() {
+fn wallet_update_keeps_scanned_payment_link_on_screen() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     fetch_next(&mut bank, &ravi);

@@ -19,7 +19,7 @@ use std::net::TcpStream;
 use std::os::fd::AsFd;
 use std::process::Command;
 
-/// Hub addresses: two private ones, and one that is not private.
+/// IP addresses for the village hubs: two private ones, and one that is not private.
 pub(super) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
 
 /// Two linked network namespaces, one for phones and one for village hubs. Deleted on drop.
@@ -87,7 +87,7 @@ fn open_box_screen(phone: &Window<'_>) {
 
 #[test]
 #[ignore = "browser: needs chromium, page, axe, netns"]
-fn phones_pay_through_hub_and_courier_returns_outcomes() {
+fn phones_pay_through_village_hub_and_courier_delivers_settlements() {
     Namespaces::run("box", |street| {
         let (bank, driver, axe) =
             (Counter::open().unwrap(), Driver::alone().unwrap(), AxeChecker::new());
@@ -190,7 +190,8 @@ fn phones_pay_through_hub_and_courier_returns_outcomes() {
         open_box_screen(&ravi);
         ravi.press("Stop using the box").unwrap();
         ravi.sees("a paper with two codes").unwrap();
-        // The link of a replaced hub is rejected, because the key at that address differs.
+        // A connection link for a hub that has been replaced is rejected, because the hub now at
+        // that address has a different key.
         for (name, said) in [
             (home.name.replace(BOXES[0], BOXES[1]), "Another box answers here"),
             (other.name.clone(), "The box is in reach"),
@@ -209,7 +210,7 @@ fn phones_pay_through_hub_and_courier_returns_outcomes() {
 
 #[test]
 #[ignore = "browser: needs chromium, page, netns"]
-fn sixty_four_phones_pay_through_one_hub() {
+fn sixty_four_phones_pay_through_one_village_hub() {
     Namespaces::run("crowd", |street| {
         let (mut bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
         let home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
@@ -237,7 +238,7 @@ fn sixty_four_phones_pay_through_one_hub() {
 
 #[test]
 #[ignore = "quick: needs page, netns"]
-fn hub_serves_only_private_addresses_by_default() {
+fn village_hub_serves_only_private_addresses_by_default() {
     Namespaces::run("callers", |street| {
         let answers = |host: &str| {
             let mut stream = TcpStream::connect((host, 4250)).unwrap();

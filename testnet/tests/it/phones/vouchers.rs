@@ -158,8 +158,8 @@ fn printed_vouchers_are_redeemed_in_offline_shops() {
         roads[0].reopen();
         are_paid(ravi, 17);
 
-        // Asha stays offline. Meena collects Asha's claims from the village hub, and brings back
-        // the bank's outcomes.
+        // Asha stays offline. Meena's phone collects Asha's voucher redemptions from the village
+        // hub, takes them to the bank and brings back the results.
         for (at, shop) in [(1, asha), (2, meena)] {
             shop.answers("local-network", true).unwrap();
             shop.go(&format!("http://{}/?box={}", roads[at].to, home.name)).unwrap();

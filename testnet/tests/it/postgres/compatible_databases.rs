@@ -111,7 +111,7 @@ fn multi_host_url_selects_writable_server() {
     assert!(events("") > 0);
 }
 
-/// The first host accepts the connection but never responds.
+/// The first database host in the URL accepts the connection but never responds.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn hanging_server_fails_over_to_next_host() {

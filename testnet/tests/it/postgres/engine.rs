@@ -44,7 +44,8 @@ const KILLS: usize = 4;
 const REFUND_PAIRS: usize = 100;
 /// Maximum size of a message to the database, in bytes. CockroachDB refuses messages of 16 MiB.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
-/// Maximum number of refund pairs per database; longer runs start a new one.
+/// Maximum number of payments refunded twice concurrently in one database. Longer runs start a new
+/// database.
 const DATABASE_REFUND_PAIRS_MAX: usize = 5_000;
 
 /// Returns the connection URL of the server whose Unix socket is in `dir`.
@@ -200,8 +201,8 @@ fn payment_settles_once_wherever_connection_breaks() {
             break;
         }
     }
-    // One database transaction takes many messages (begin, reads, writes, commit), so many cut
-    // points must have been tried.
+    // One database transaction takes many messages (begin, reads, writes, commit), so the
+    // connection must have been broken at many different points.
     assert!(paid > 40, "{paid}");
     let events = open(&direct).events().unwrap();
     let payments = events.iter().filter(|event| matches!(event.change, Change::Paid { .. }));
@@ -236,7 +237,7 @@ fn gateways_stay_consistent_under_connection_failures() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn duplicate_payment_is_reported_despite_write_ahead() {
+fn duplicate_payment_event_is_rejected_even_if_written_early() {
     let (_server, address) = server();
     let mut gateway = TestGateway::load(open(&address)).unwrap();
     let (mut payer, payee) = (Person::new(1), Person::new(2));
@@ -274,7 +275,7 @@ fn abandoned_transaction_does_not_block_other_gateway() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn migrations_run_once_and_bind_network() {
+fn migrations_run_once_and_tie_database_to_network() {
     let server = Server::start(None).unwrap();
     let address = address(server.dir());
     let open = |network| Postgres::open(&address, options(), network).map(drop);
@@ -292,7 +293,7 @@ fn migrations_run_once_and_bind_network() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn undecodable_limit_is_skipped_and_not_overwritten() {
+fn undecodable_offline_limit_is_skipped_and_not_overwritten() {
     let (server, address) = server();
     let journal = open(&address);
     let device = PublicKey([1; 32]);
@@ -304,7 +305,8 @@ fn undecodable_limit_is_skipped_and_not_overwritten() {
     assert!(matches!(refused, StoreError::Standing { author, .. } if author == device));
 }
 
-/// Fixture for rebuilds: a bank directory without a journal, and an empty, migrated database.
+/// Fixture for rebuilding a bank's journal: a bank directory without a journal, and an empty,
+/// migrated database.
 struct RebuildFixture {
     server: Server,
     home: Home,
@@ -351,7 +353,7 @@ impl RebuildFixture {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn rebuild_in_database_matches_directory() {
+fn journal_rebuilt_in_postgres_matches_one_rebuilt_on_disk() {
     let lost = RebuildFixture::new();
     let (home, accounts, [here, there]) = (&lost.home, &lost.accounts, lost.store_settings());
     let rebuilt = from_records(home, &here, Vec::new(), accounts, Run::Real).unwrap();

@@ -31,7 +31,8 @@ use tokio::time::timeout;
 const NAMES: [&str; 2] = ["a", "b"];
 /// Files that are identical in both gateways' directories. Everything else is per gateway.
 const SHARED: [&str; 4] = ["genesis", "certificates", "keys/bank", "gateway.toml"];
-/// Settings with a short timeout and tick, so that an idle gateway soon notices a lost database.
+/// Gateway settings with a short database timeout and periodic task interval, so that an idle
+/// gateway soon notices a lost database.
 const SETTINGS: &[u8] = b"store_timeout_s = 20\ntick_s = 1\n";
 const FUND_MINOR: u64 = 1_000_000;
 const EACH_MINOR: u64 = 5;
@@ -229,8 +230,9 @@ fn payments_settle_once_across_database_and_gateway_kills() {
     assert_eq!((audit.findings, audit.settled), (Vec::new(), made.len() as u64));
 }
 
-/// A phone returns reserved money to its account through one gateway. The online payment that
-/// spends it is sent to both gateways, with and without that recall entry, and must be paid once.
+/// A phone returns unspent offline funds to its account through one gateway. An online payment that
+/// spends them is sent to both gateways, with and without the log entry that returns the funds, and
+/// must be paid once.
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn payment_sent_to_both_gateways_pays_once() {
@@ -328,7 +330,7 @@ fn webhook_delivery_fails_over_to_other_gateway() {
 /// requests issue them once.
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn concurrent_limit_requests_issue_grants_once() {
+fn concurrent_offline_limit_requests_issue_grants_once() {
     let bank = Bank::create();
     let gateways = NAMES.map(|name| bank.start(name));
     let (first, account) = enrol(gateways[0].client(), 9);
@@ -403,8 +405,8 @@ fn signed_records_reach_peers_of_other_gateway() {
     freeze(&lost[1]);
     wait_for_freeze("what is signed while it runs", &lost[1]);
 
-    // A relaying device gets a payer's grants from the payer, not from a gateway, so import them
-    // here.
+    // A device that relays payments gets the payer's spending grants from the payer, not from a
+    // gateway, so import them here.
     let records = a.client().read("/v1/records").unwrap();
     let _imported: Value = device.client().write("/v1/import", &records).unwrap();
     proxy.block_all();
@@ -460,7 +462,8 @@ fn losing_unreplicated_commit_does_not_stop_bank() {
         run(&bank.server, CANCEL);
         head(&bank.server) > before
     });
-    // Cancelling the replication wait makes a gateway reload, and so read the commit again.
+    // Cancelling a gateway's wait for the standby makes it reload the journal, and so read the
+    // unreplicated commit.
     until("both gateways have read it", || count(&bank.server, BARRIERS) >= 2);
     run(&bank.server, CANCEL);
     until("both wait again", || count(&bank.server, BARRIERS) >= 2);
@@ -476,7 +479,7 @@ fn losing_unreplicated_commit_does_not_stop_bank() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn lost_events_stop_bank_until_operator_resumes() {
+fn lost_journal_events_stop_bank_until_operator_resumes() {
     let mut bank = Bank::create();
     let [data, old] = [bank.server.dir().join("data"), bank.dir("old")];
     let [mut a, mut b] = NAMES.map(|name| bank.start(name));
@@ -504,8 +507,8 @@ fn lost_events_stop_bank_until_operator_resumes() {
     a.client().post::<Value>("/v1/resume", &json!({ "lost": newer["number"] })).unwrap();
     a.stop().unwrap();
 
-    // Gateway B was down when the operator accepted the loss, and must not report it again. Its
-    // node still holds a grant from the lost events.
+    // Gateway B was down when the operator accepted the loss of journal events, and must not report
+    // it again, although it still holds a spending grant that those events issued.
     let reports_loss = |gateway: &Process| {
         status(gateway)["newer"].to_string().contains("the database has lost events")
     };

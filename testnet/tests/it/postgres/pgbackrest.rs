@@ -22,7 +22,7 @@ const GATEWAYS: [&str; 2] = ["a", "b"];
 
 struct Drill {
     server: Server,
-    /// The backup host's disk.
+    /// Directory that simulates the backup host's disk.
     backups: TempDir,
     gateways: TempDir,
     program: PathBuf,

@@ -16,7 +16,8 @@ const BLOCKED: i64 = i64::MIN / 2;
 /// A fault-injecting Unix socket proxy, which runs until the test process exits.
 pub(super) struct Proxy {
     dir: TempDir,
-    /// Number of messages to forward before the next cut. Negative once a connection has been cut.
+    /// Number of messages to forward before breaking a connection. Negative once one has been
+    /// broken.
     left: Arc<AtomicI64>,
     /// Size of the largest client message so far, in bytes.
     largest: Arc<AtomicUsize>,
@@ -101,7 +102,8 @@ fn forward(
         if let Some(largest) = largest {
             largest.fetch_max(message.len(), Ordering::SeqCst);
         }
-        // Only the message that finds the count at zero is cut, so reconnections work again.
+        // Break the connection only when the counter is exactly zero, so that later reconnections
+        // work.
         let left = left.fetch_sub(1, Ordering::SeqCst);
         if left == 0 || left <= BLOCKED {
             return Ok(());

@@ -26,7 +26,7 @@ fn released_postgres_journal_opens_and_accepts_payments() {
 
 #[test]
 #[ignore = "postgres: needs postgres, xz"]
-fn format_1_holds_need_upgrade_but_deposits_continue() {
+fn old_journal_format_blocks_escrow_but_allows_deposits() {
     let release = releases("holds.json").into_iter().find(|it| it.ends_with("2026-12-27")).unwrap();
     let stored: Value =
         serde_json::from_slice(&std::fs::read(release.join("holds.json")).unwrap()).unwrap();

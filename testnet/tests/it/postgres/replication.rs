@@ -12,7 +12,8 @@ use hundi_gateway::storage::journal::{JournalStore, Unit};
 use hundi_testnet::town::postgres::Server;
 
 const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
-/// Counts the gateways that wait for the standby to confirm what they have read.
+/// SQL that counts the gateways waiting for the standby server to confirm that it has the events
+/// they have read.
 pub(super) const BARRIERS: &str = "SELECT count(*) FROM pg_stat_activity \
     WHERE wait_event = 'SyncRep' AND query LIKE '%pg_logical_emit_message%'";
 pub(super) const CANCEL: &str =

@@ -25,7 +25,7 @@ fn number(store: &Postgres, query: &'static str) -> u64 {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn required_format_locks_out_only_older_releases() {
+fn raising_journal_format_locks_out_only_older_releases() {
     let (server, address) = server();
     let store = open(&address).unwrap();
     assert_eq!((store.outdated_gateways().unwrap(), number(&store, SERVES)), (0, 1));
@@ -69,7 +69,7 @@ fn old_schema_migrates_and_incompatible_schema_is_refused() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn customer_database_copy_pages_through_one_snapshot() {
+fn paginated_customer_database_copy_reads_one_snapshot() {
     let servers = [server(), server()];
     let [from, to] = servers.each_ref().map(|(_, address)| open(address).unwrap());
     copies_one_snapshot_in_pages(&from, &to);
@@ -77,7 +77,7 @@ fn customer_database_copy_pages_through_one_snapshot() {
 
 #[test]
 #[ignore = "postgres: needs postgres"]
-fn format_activation_event_raises_required_format() {
+fn journal_format_upgrade_raises_minimum_schema_version() {
     let (_server, address) = server();
     let (store, change) = (open(&address).unwrap(), Change::FormatRaised { version: 2 });
     let events = vec![Event { number: 1, at: 0, transactions: Vec::new(), change }];

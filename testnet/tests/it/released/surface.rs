@@ -119,7 +119,7 @@ impl Running {
         let start = |program, of: &Path| {
             Process::start(program, of, &of.with_extension("log"), &alone).unwrap()
         };
-        // A minimal wallet, so that the real one need not be built.
+        // Write a stub web wallet, so that the real one need not be built.
         let (public, page) = (own_address().to_string(), dir.join("page"));
         std::fs::create_dir(&page).unwrap();
         for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {

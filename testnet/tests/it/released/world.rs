@@ -151,8 +151,8 @@ impl World {
             let _taken: Value = process.client().post("/v1/reach", &reach).unwrap();
         }
         let ask = |args: &[&str]| run_json::<Value>(gateway, &bank, args).unwrap();
-        // A gateway started from a copied directory must be resumed, because it cannot tell that it
-        // is the only copy. Ignore the error if it is already signing.
+        // A gateway started from a copied directory signs nothing until it is told to resume,
+        // because another copy might be running. Ignore the error if it is already signing.
         drop(run_json::<Value>(gateway, &bank, &["resume"]));
         let accounts = ask(&["account", "list"])["accounts"].clone();
         for dir in &people {

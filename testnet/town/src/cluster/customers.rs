@@ -8,7 +8,7 @@ use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// Every account's opening balance, more than a drill can spend.
+/// Opening balance of every account, in minor units. More than a failover drill can spend.
 pub(super) const OPENING_MINOR: u64 = 1_000_000_000;
 /// Timeout of one payment attempt, after which the customer tries the next gateway.
 pub(super) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -66,8 +66,8 @@ impl Api {
         let message = self.agent.configure_request(message).timeout_global(Some(timeout)).build();
         let Ok(mut response) = self.agent.run(message) else { return Ok(None) };
         let Ok(body) = response.body_mut().read_json::<Value>() else { return Ok(None) };
-        // A `stopped` bank has lost journal events and needs an operator, so a retry cannot
-        // succeed.
+        // A `stopped` error means that the bank has lost journal events and needs an operator, so a
+        // retry cannot succeed.
         let is_stopped = matches!(body["code"].as_str(), Some("stopped" | "bank-stopped"));
         match response.status().as_u16() {
             200 => Ok(Some(body)),
@@ -112,7 +112,8 @@ pub(super) fn create_customer(
         Ok((account, string_field(&approved, "url")?))
     })?;
     let (_, secret) = link.split_once("#set=").context("a password link has no secret")?;
-    // Only the token is used, so the password can be the link's random secret.
+    // Only the login token is used afterwards, so reuse the setup link's random secret as the
+    // password.
     let login = post("/v1/passwords", json!({ "secret": secret, "password": secret }))?;
     Ok(Customer { account, token: string_field(&login, "token")? })
 }

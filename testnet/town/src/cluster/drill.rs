@@ -20,13 +20,14 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 const PAYERS: usize = 6;
-/// The recovery time objective.
+/// Maximum acceptable outage after a fault (the recovery time objective).
 const OUTAGE_LIMIT: Duration = Duration::from_secs(30);
 /// The period of undisturbed load before each fault.
 const WARM_UP: Duration = Duration::from_secs(1);
 const ALL_GATEWAYS: [usize; 3] = [0, 1, 2];
 
-/// Locks the journal's head row, so that the next writer blocks while holding the advisory lock.
+/// SQL that locks the row with the journal's latest event number, so that the next writer blocks
+/// while holding the advisory lock.
 const BLOCK_WRITERS: &str = "BEGIN; SELECT number FROM head WHERE name = 'journal' FOR UPDATE";
 const LOCK_HOLDER: &str = "SELECT pg_stat_clear_snapshot(); \
     SELECT host(client_addr) FROM pg_locks JOIN pg_stat_activity USING (pid) \
@@ -54,7 +55,8 @@ impl Fault {
     }
 }
 
-/// The timeline of one fault. A payment belongs to the round in which it was acknowledged.
+/// The timeline of one injected fault. Each payment is attributed to the fault during which it was
+/// acknowledged.
 struct Round {
     fault: Fault,
     began: Instant,

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 /// The port of the public listener.
 pub(super) const PUBLIC_PORT: u16 = 18_090;
-/// The files that every gateway of a demo bank needs.
+/// The configuration and key files that all gateways of the bank have in common.
 const SHARED_FILES: [&str; 4] = ["genesis", "certificates", "keys/bank", "gateway.toml"];
 
 pub(super) struct Gateways<'n> {

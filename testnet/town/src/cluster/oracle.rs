@@ -51,8 +51,8 @@ pub(super) fn verify_payments(
     expectations.equal("lost payments", &0, &findings.lost.len());
     expectations.equal("doubled payments", &0, &findings.doubled.len());
     expectations.equal("unexpected payments", &0, &findings.unexpected);
-    // Replay after reading the statements, because a replay would restore a lost payment, and
-    // before reading the balances, so that they expose a replay that paid twice.
+    // Resend payments only after reading the statements, because resending would recreate a lost
+    // payment. Read the balances afterwards, so that they expose a resend that paid twice.
     expectations.equal("replays with another id", &0, &replay(cluster, payments)?);
     let paid = |payer: Option<usize>| -> u64 {
         let own = payments.iter().filter(|it| payer.is_none_or(|payer| payer == it.payer));
@@ -73,8 +73,8 @@ pub(super) fn verify_payments(
     Ok(findings)
 }
 
-/// Replays the payments closest to a fault at another gateway: each one that needed a retry, and
-/// the payer's previous one. Returns how many replays returned a different payment id.
+/// Resends, to a different gateway, the payments closest to a fault: each one that needed a retry,
+/// and the payer's previous one. Returns how many of them got a different payment id.
 fn replay(cluster: &Cluster<'_>, payments: &[Payment]) -> Result<usize> {
     let retried = payments.iter().filter(|it| it.attempts > 1);
     let near: BTreeSet<_> = retried

@@ -10,8 +10,8 @@ use anyhow::Result;
 
 impl Run<'_> {
     /// Checks the payouts to the double spender's payees. The payment before the conflict is paid
-    /// in full. Of the two conflicting payments, only the one that the bank persisted first is,
-    /// because the reserve cannot cover both.
+    /// in full. Of the two conflicting payments, only the one that the bank persisted first is paid
+    /// in full, because the reserved funds cannot cover both.
     pub(super) fn check_loss_rule(&mut self, case: &Case) -> Result<()> {
         let name_of = |author: &Option<String>| {
             let held = author.as_ref().and_then(|author| {

@@ -1,4 +1,4 @@
-//! Market phase of the demo: runs one village's scripted payments through the devices' local APIs.
+//! Trading phase of the demo: runs one village's scripted payments through the devices' local APIs.
 
 use super::script::{Act, Counts, Script, Village};
 use super::{CURRENCY, Progress};
@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 /// Number of scripted actions between measurements of the replication latency.
 const REPLICATION_SAMPLE_INTERVAL: usize = 10;
 
-/// Results of one village's market phase.
+/// Results of one village's scripted payments.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
     /// Observed payment counts.
@@ -37,7 +37,7 @@ pub(super) struct Market<'a> {
     /// Indices of all devices in the village, including the courier and the double spender or its
     /// clone.
     pub(super) present: &'a [usize],
-    /// Number of log entries that every device holds before the market starts.
+    /// Number of log entries that every device holds before the village's scripted payments start.
     pub(super) before: u64,
 }
 

@@ -156,8 +156,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Runs both villages' markets concurrently, then the double spend: two payments to different
-    /// payees with the same sequence number.
+    /// Runs both villages' scripted payments concurrently, then the double spend: two payments to
+    /// different payees with the same sequence number.
     fn run_markets(&mut self) -> Result<()> {
         self.log_progress("market morning in both villages");
         let present = [
@@ -247,8 +247,9 @@ impl Run<'_> {
             })?;
             self.facts.proof_spread.push(begun.elapsed());
             self.facts.equivocations.proven = 1;
-            // The double spender's three entries are no longer in the replicated core set. They are
-            // cached as evidence, along with the receipts of all payments.
+            // The double spender's three entries do not count as regular log entries any more.
+            // Nodes keep them in their best-effort cache as evidence, along with the receipts of
+            // all payments.
             let name = format!("{}: the entries and answers of both villages", names[0]);
             self.expect.wait(&name, &vec![(total, total + 3 + 3); everybody], || {
                 let held = |person: &usize| {
@@ -287,7 +288,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Connects the courier to the gateway, and waits until the bank has decided every payment.
+    /// Connects the courier's phone to the gateway, and waits until the bank has processed every
+    /// payment.
     fn settle_at_bank(&mut self) -> Result<()> {
         self.log_progress("the courier walks to the bank");
         let begun = Instant::now();
@@ -309,7 +311,8 @@ impl Run<'_> {
         let (courier, author) = (&self.world.devices[self.script.courier()], self.cheat_author());
         let network = gateway.status()?.network.parse()?;
         self.expect.wait("the courier holds all settlement outcomes", &true, || {
-            // Query this first: if no checkpoint is due, the records fetched next include them all.
+            // Check for unsigned checkpoints (the bank's statements of outcomes) first: if there
+            // are none, the records fetched next include them all.
             let all_signed = gateway.intake()?.checkpoint_due.is_none();
             let signed = checkpoints(gateway.client(), "/v1/records", &network)?;
             let held = checkpoints(courier.client()?, "/v1/export", &network)?;
@@ -417,7 +420,8 @@ fn record_market(facts: &mut DemoResults, expect: &mut Expectations, outcome: Ou
     expect.extend(outcome.expectations);
 }
 
-/// Downloads the record export at `path`, and returns the bank checkpoints in it.
+/// Downloads the record export at `path`, and returns the bank's checkpoints (signed statements of
+/// payment outcomes) in it.
 fn checkpoints(client: &Client, path: &str, network: &NetworkId) -> Result<BTreeSet<Vec<u8>>> {
     let file = container::decode(&client.read(path)?)?;
     let is_one = |item: &Vec<u8>| matches!(Item::decode(network, item), Ok(Item::Checkpoint(_)));

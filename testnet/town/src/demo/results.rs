@@ -20,7 +20,8 @@ const NODE_COLUMNS: [&str; 5] = [
     "end/entries as entries",
 ];
 
-/// Payment counts by outcome. Every accepted payment ends up settled or contested.
+/// Payment counts by outcome. Every accepted payment ends up either settled or under review for a
+/// double spend.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct Payments {
     /// Payments signed, including the double spender's.
@@ -63,7 +64,7 @@ pub(crate) struct Equivocations {
     pub proven: u64,
     /// Number of honest nodes and gateways that hold the double-spend proof at the end.
     pub nodes_with_proof: usize,
-    /// The amount that each payee received under the bank's loss rule.
+    /// The amount that the bank paid to each of the double spender's payees.
     pub payees: Vec<PayeeLine>,
 }
 
@@ -91,7 +92,7 @@ pub(crate) struct DemoResults {
     pub spread: Vec<Duration>,
     /// Latencies from the courier's departure until a whole village held the double-spend proof.
     pub proof_spread: Vec<Duration>,
-    /// Time from the courier's departure until the bank had decided every payment.
+    /// Time from the courier's departure until the bank had processed every payment.
     pub bank: Option<Duration>,
     /// The bank's final balances, by currency.
     pub books: BTreeMap<String, Book>,

@@ -44,7 +44,7 @@ pub struct Person {
     pub limit_minor: u64,
 }
 
-/// One scripted market action. People are identified by their index in [`Script::people`].
+/// One scripted payment or refund. People are identified by their index in [`Script::people`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
     /// A payment that the payee accepts.
@@ -92,7 +92,7 @@ pub struct Village {
     pub name: &'static str,
     /// Indices of the residents in [`Script::people`].
     pub members: Vec<usize>,
-    /// The market actions, in execution order.
+    /// The village's scripted payments and refunds, in execution order.
     pub acts: Vec<Act>,
     /// Index of the resident whom the double spender pays.
     pub cheated: usize,
@@ -278,7 +278,8 @@ fn generate_actions(
     add_refunds(rng, &mut acts);
     let payer = rng.one_of(members);
     let payee = choose_except(rng, members, &[payer]);
-    // Exceeds the cap: once a payer has unsettled entries, payees accept at most 90% of its limit.
+    // Pay 95% of the offline limit, which is too much: once a payer has unsettled payments, payees
+    // accept at most 90% of its limit.
     let amount_minor = people[payer].limit_minor / 100 * 95;
     acts.push(Act::HoldBack { payer, payee, amount_minor });
     acts

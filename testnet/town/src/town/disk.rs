@@ -105,8 +105,9 @@ impl Disk {
             let free = room.f_bavail * room.f_frsize;
             let taken = free.saturating_sub(left).max(1);
             match fallocate(&file, FallocateFlags::empty(), 0, taken) {
-                // The file's extent tree needs the last blocks, so the call fails. The blocks that
-                // it allocated stay allocated, and the disk is full.
+                // When filling the disk completely, the call fails because the file's extent tree
+                // needs the last blocks. The blocks allocated so far stay allocated, so the disk is
+                // full.
                 Err(Errno::NOSPC) if left == 0 => return Ok(()),
                 // Another process has written since the free space was measured: retry.
                 Err(Errno::NOSPC) if free > left => {}

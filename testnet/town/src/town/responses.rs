@@ -27,8 +27,8 @@ pub struct Intake {
     pub contested: u64,
     /// Number of log entries settled and then returned, because the payee had refused them.
     pub returned: u64,
-    /// Due time of the oldest checkpoint that the bank has yet to sign, in Unix seconds. `None` if
-    /// all outcomes are published.
+    /// Time at which the bank must sign its oldest pending checkpoint (statement of payment
+    /// outcomes), in Unix seconds. `None` if all outcomes are published.
     pub checkpoint_due: Option<u64>,
 }
 
@@ -40,7 +40,7 @@ pub struct Account {
     /// Available balance, in minor units.
     #[serde(default)]
     pub balance_minor: u64,
-    /// Provisional credits, in minor units.
+    /// Incoming payments that are not final yet, in minor units.
     #[serde(default)]
     pub pending_minor: u64,
     /// Funds reserved for offline spending grants, in minor units.
@@ -90,7 +90,7 @@ pub struct CasePayee {
     pub amount_minor: u64,
     /// Amount that the bank has paid out, in minor units.
     pub got_minor: u64,
-    /// The bank's decision on the payment, or `None` while undecided.
+    /// The bank's decision on the payment, such as `settled`, or `None` if there is none yet.
     pub outcome: Option<String>,
 }
 

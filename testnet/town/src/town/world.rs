@@ -118,7 +118,7 @@ impl Gateway {
         self.client().get("/v1/status").context("cannot get the gateway's status")
     }
 
-    /// Fetches the bank's counts of received and decided payments.
+    /// Fetches the bank's counts of received, settled and rejected payments.
     ///
     /// # Errors
     /// Fails if the request fails.

@@ -257,8 +257,8 @@ fn record_failure(failed: &mut usize, error: &anyhow::Error) -> anyhow::Result<(
 struct Round<'a> {
     payee: &'a PlainDevice,
     puppet: &'a PlainDevice,
-    // Registered again for each round, because BlueZ requests a notifier only for the first
-    // subscriber.
+    // The peripheral is registered again for each sample, because BlueZ requests a notifier only
+    // for the first subscriber.
     peripheral: Peripheral,
     _shown: AdvertisementHandle,
 }

@@ -43,7 +43,7 @@ impl Bearer {
         notes: mpsc::Sender<TaskEvent>,
     ) {
         let linger_timeout = async {
-            // The owner task drops the sender to close the connection.
+            // The driver's event loop drops the sender to close the connection.
             let _ = closing.await;
             sleep(LINGER).await;
         };
@@ -53,7 +53,7 @@ impl Bearer {
             () = linger_timeout => {}
         }
         drop(self);
-        // Sending fails only if the owner task has stopped.
+        // Sending fails only if the driver's event loop has stopped.
         let _ = notes.send(TaskEvent::Gone { connection }).await;
     }
 

@@ -47,8 +47,8 @@ pub(crate) enum ConnectError {
     Info(#[from] info::DecodeError),
 }
 
-/// Connects to a discovered device. Also returns the beacon from its INFO characteristic, if that
-/// was read.
+/// Connects to a discovered device. Also returns its mesh beacon (node id and state fingerprint),
+/// if that was read from its INFO characteristic.
 pub(crate) async fn connect(
     adapter: &Adapter,
     address: Address,
@@ -107,8 +107,8 @@ async fn discover(
             Err(error) => tracing::debug!(%error, "L2CAP failed; using GATT"),
         }
     }
-    // Notifications for other centrals may arrive before the first write. The link ignores them,
-    // because their tags differ.
+    // Notifications for other centrals may arrive before the first write. The link layer ignores
+    // them, because their connection tags differ.
     let reader = find(&characteristics, NOTIFY).await?.notify_io().await?;
     let writer = find(&characteristics, WRITE).await?.write_io().await?;
     Ok((Bearer::Gatt { writer, reader }, info.beacon))
@@ -199,7 +199,7 @@ mod tests {
     use hundi_transports::frame::Decoder;
 
     #[test]
-    fn priming_sdu_does_not_affect_link() {
+    fn link_ignores_l2cap_kernel_bug_workaround_message() {
         let mut input = &PRIMING_SDU[..];
         let fragment = Decoder::new(64).next(&mut input).unwrap().unwrap();
         assert!(input.is_empty());

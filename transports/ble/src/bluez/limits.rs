@@ -3,13 +3,14 @@
 
 use std::time::Duration;
 
-/// Capacity of the owner task's event queue: half a megabyte at 2 KiB per event. When it is full, a
-/// producer either waits, which applies back-pressure through its socket, or drops the value like a
-/// radio loss.
+/// Capacity of the driver's event queue: half a megabyte at 2 KiB per event. When it is full, a
+/// producer either waits, which applies back-pressure through its socket, or drops the value as if
+/// it were lost on air.
 pub(crate) const TASK_EVENTS_WINDOW: usize = 256;
 
-/// Number of task events handled in one batch before the radio responds. Equals one link's send
-/// window, so that one acknowledgement covers fragments that arrive together.
+/// Number of background task events handled in one batch before the radio state machine responds.
+/// Equals one link's send window, so that one acknowledgement covers fragments that arrive
+/// together.
 pub(crate) const TASK_EVENT_BATCH_MAX: usize = 32;
 
 /// Capacity of the GATT notification queue, which all connections share. Overflow is dropped like a
@@ -23,12 +24,12 @@ pub(crate) const NOTIFICATION_HEADER_BYTES: usize = 5;
 /// Lowest GATT handle for the local service. BlueZ allocates its own handles below this.
 pub(crate) const HANDLE_MIN: u16 = 128;
 
-/// Number of handle ranges from which each start picks one at random. All lie below 1,024: above
-/// that, BlueZ passes the kernel too many buffers (one per handle) to hash the GATT database, and
-/// without the hash no central rediscovers services.
+/// Number of GATT handle ranges from which the driver picks one at random on each start. All lie
+/// below 1,024: above that, BlueZ passes the kernel too many buffers (one per handle) to hash the
+/// GATT database, and without the hash no central rediscovers services.
 pub(crate) const HANDLE_RANGES: u16 = 110;
 
-/// Size of a handle range, which is the service's number of attributes.
+/// Size of a GATT handle range, which is the service's number of attributes.
 pub(crate) const HANDLE_STRIDE: u16 = 8;
 
 /// Listen backlog of the L2CAP socket.
@@ -38,8 +39,8 @@ pub(crate) const BACKLOG: u32 = 4;
 /// fallback to GATT.
 pub(crate) const CHANNEL_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Timeout of other BlueZ calls. BlueZ normally replies in milliseconds, so a slower daemon has
-/// hung.
+/// Timeout of BlueZ calls that have no timeout of their own. BlueZ normally replies in
+/// milliseconds, so a slower daemon has hung.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum attempts to disconnect and remove a device while BlueZ is unresponsive. BlueZ can hang
@@ -65,8 +66,8 @@ pub(crate) const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 /// restart takes about a second.
 pub(crate) const RETRY_MS: u64 = 500;
 
-/// Maximum retry delay, in milliseconds. Short, because a user who has just enabled Bluetooth is
-/// waiting.
+/// Maximum delay between attempts to open the adapter, in milliseconds. Short, because a user who
+/// has just enabled Bluetooth is waiting.
 pub(crate) const RETRY_MS_MAX: u64 = 4_000;
 
 /// Poll interval while a cancelled discovery is stopping.

@@ -20,7 +20,7 @@ use crate::pump::Pump;
 
 mod connections;
 
-/// State of the owner task.
+/// State of the Bluetooth driver's event loop (owner task).
 pub(crate) struct Owner {
     config: Config,
     pump: Pump,
@@ -141,8 +141,9 @@ impl Owner {
             }
             TaskEvent::Sighted { address, sighting } => {
                 let seen = address::to_radio(address);
-                // The verdict reflects the previous sighting. Compute it only for tracing, because
-                // it costs a hash and sightings are frequent.
+                // Log whether the radio state machine would connect, based on the device's previous
+                // sighting. Compute this only for tracing, because it costs a hash and sightings
+                // are frequent.
                 if tracing::enabled!(tracing::Level::TRACE) {
                     let verdict = self.pump.radio.judge(self.now_ms(), seen);
                     tracing::trace!(%address, ?verdict, "seen again");
@@ -190,7 +191,7 @@ impl Owner {
         }
     }
 
-    /// Runs the radio until it is idle, passing on queued messages and events.
+    /// Runs the radio state machine until it is idle, passing on queued messages and events.
     fn run_until_idle(&mut self) {
         while let Some(outputs) = self.pump.step(self.now_ms()) {
             outputs.into_iter().for_each(|output| self.execute_output(output));
@@ -201,7 +202,7 @@ impl Owner {
         }
     }
 
-    /// Aborts an attempt that would delay a payment.
+    /// Aborts a pending connection attempt that would delay a payment.
     fn cancel_obsolete_attempt(&mut self) {
         let Some(address) = self.pump.radio.obsolete_attempt() else { return };
         if let Some(attempt) = self.attempt.take() {
@@ -225,7 +226,8 @@ impl Owner {
                 self.advertise(Some(advertiser::AdvertisedData { bytes, fast }));
             }
             Output::StopAdvertising => self.advertise(None),
-            // BlueZ always scans at full duty, so `fast` only selects the target.
+            // BlueZ always scans at full duty cycle, so `fast` only selects whether to look for a
+            // payee or for mesh nodes.
             Output::Scan { fast: true } => self.scan(Some(scanner::ScanTarget::Payee)),
             Output::Scan { fast: false } => self.scan(Some(scanner::ScanTarget::Mesh)),
             Output::StopScan => self.scan(None),
@@ -234,7 +236,7 @@ impl Owner {
                 self.transmit(connection, bytes);
             }
             Output::Disconnect { connection } => self.disconnect(connection),
-            // The pump delivers these outputs as events.
+            // `Pump` delivers these outputs to the caller as events.
             Output::Session { .. } | Output::Link(_) | Output::First { .. } | Output::NoAnswer => {}
         }
     }
@@ -287,7 +289,7 @@ impl Owner {
                     TaskEvent::Failed { attempt: number }
                 }
             };
-            // Sending fails only if the owner task has stopped.
+            // Sending fails only if the driver's event loop has stopped.
             let _ = notes.send(note).await;
         });
         self.attempt = Some(PendingConnection { number, address, task });
@@ -315,7 +317,7 @@ impl Owner {
                 }
                 break;
             }
-            // Sending fails only if the owner task has stopped.
+            // Sending fails only if the driver's event loop has stopped.
             let _ = notes.send(TaskEvent::Released { address }).await;
         });
     }

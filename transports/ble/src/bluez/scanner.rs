@@ -52,7 +52,7 @@ pub(crate) async fn run(
                 () = scan(&own, target, &notes) => {}
             }
             own = reopen_adapter(&adapter).await;
-            // The scan stopped unexpectedly. The radio will request the next one.
+            // The scan stopped unexpectedly. The radio state machine will request the next one.
             sleep(REFUSED_RETRY_DELAY).await;
             if notes.send(TaskEvent::ScanLost).await.is_err() {
                 return;
@@ -162,8 +162,8 @@ async fn read_sighting(
             adapter.remove_device(address).await?;
             return Ok(None);
         }
-        // These UUIDs are cached, not advertised, and would make the device look like a node
-        // without a beacon.
+        // These UUIDs are cached, not advertised, and would make the device look like a mesh node
+        // that advertises no beacon data.
         uuids.clear();
     }
     Ok(Some(sighting(&data, &uuids)).filter(|seen| *seen != Sighting::default()))
@@ -187,7 +187,7 @@ fn has_cached_services(target: ScanTarget, uuids: &HashSet<Uuid>) -> bool {
         && (target == ScanTarget::Payee || uuids.contains(&uuid(SERVICE)))
 }
 
-/// Converts BlueZ's advertisement fields to a sighting.
+/// Converts BlueZ's advertisement fields to a `Sighting`, the decoded form of an advertisement.
 fn sighting(data: &HashMap<Uuid, Vec<u8>>, uuids: &HashSet<Uuid>) -> Sighting {
     let bytes = data.get(&uuid(SERVICE)).map(Vec::as_slice).unwrap_or_default();
     let bytes: Option<&[u8; BEACON_BYTES]> = bytes.try_into().ok();
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn cached_services_differ_from_advertised_ones() {
+    fn cached_service_uuids_are_distinguished_from_advertised_ones() {
         let advertised = HashSet::from([uuid(SERVICE)]);
         let whom = [ScanTarget::Mesh, ScanTarget::Payee];
         let of = |uuids: &HashSet<Uuid>| whom.map(|whom| has_cached_services(whom, uuids));

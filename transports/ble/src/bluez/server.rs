@@ -126,7 +126,7 @@ pub(crate) async fn notify(
     }
 }
 
-/// Waits until a central disconnects, then reports it to the owner task.
+/// Waits until a central disconnects, then reports it to the driver's event loop.
 pub(crate) async fn watch_central(
     adapter: Adapter,
     address: Address,
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn handle_ranges_do_not_overlap() {
+    fn gatt_handle_ranges_do_not_overlap() {
         let handles: Vec<u16> =
             (0..HANDLE_RANGES).map(|entropy| fresh_handle(entropy).get()).collect();
         assert_eq!((handles[0], fresh_handle(HANDLE_RANGES).get()), (HANDLE_MIN, HANDLE_MIN));

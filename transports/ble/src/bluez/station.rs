@@ -115,7 +115,7 @@ impl Station {
         }
     }
 
-    /// Sets the beacon that the INFO characteristic serves.
+    /// Sets the mesh beacon (node id and state fingerprint) that the INFO characteristic serves.
     pub(crate) fn set_beacon(&self, beacon: Option<Beacon>) {
         let value = info(self.psm, beacon);
         self.info.send_if_modified(|shown| core::mem::replace(shown, value) != value);
@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn adapter_choice_uses_name_or_first() {
+    fn named_adapter_is_chosen_or_first_by_default() {
         let there = ["hci0".to_owned(), "hci1".to_owned()];
         assert_eq!(choose(None, &there), Some("hci0"));
         assert_eq!(choose(Some("hci1"), &there), Some("hci1"));

@@ -1,4 +1,4 @@
-//! Messages from background tasks to the owner task.
+//! Messages from background tasks to the driver's event loop.
 
 use hundi_transports::ble::advertisement::{Beacon, Sighting};
 use hundi_transports::ble::radio::ConnectionId;
@@ -11,7 +11,7 @@ use crate::error::AdapterError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Attempt(pub(crate) u64);
 
-/// A message from a background task to the owner task.
+/// A message from a background task to the driver's event loop.
 #[derive(Debug)]
 pub(crate) enum TaskEvent {
     /// The adapter is powered on and the GATT service is registered.

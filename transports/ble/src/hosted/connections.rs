@@ -1,4 +1,5 @@
-//! The host's connections and its pending attempt: timeouts, value sizes and the fallback to GATT.
+//! Tracks the host application's Bluetooth connections and its pending connection attempt:
+//! timeouts, value sizes and the fallback to GATT.
 
 use std::collections::BTreeMap;
 
@@ -89,7 +90,7 @@ impl Connections {
                 self.host.send(Command::Disconnect(connection));
                 return None;
             };
-            // The host uses L2CAP whenever that is allowed and a PSM is known.
+            // The host application uses L2CAP whenever that is allowed and a PSM is known.
             let psm = info.map_or(attempt.psm, |info| info.psm);
             silent_at_ms =
                 (psm.is_some() && !attempt.gatt_only).then_some(now_ms + SILENT_CHANNEL_MS);
@@ -121,7 +122,8 @@ impl Connections {
         Some(Input::Disconnected { connection })
     }
 
-    /// Handles expired timeouts of silent channels and of the pending attempt.
+    /// Handles the timeouts of L2CAP channels that have received no data, and of the pending
+    /// connection attempt.
     pub(super) fn expire(&mut self, now_ms: u64) -> Option<Input> {
         for (connection, open) in &mut self.open {
             if open.silent_at_ms.take_if(|at_ms| now_ms >= *at_ms).is_some() {
@@ -146,7 +148,8 @@ impl Connections {
         silent.chain(self.attempt.as_ref().map(|attempt| attempt.until_ms)).min()
     }
 
-    /// Cancels the pending attempt and closes all connections, without waiting for confirmation.
+    /// Cancels the pending connection attempt and closes all connections, without waiting for
+    /// confirmation.
     pub(super) fn close_all(&mut self) {
         if let Some(attempt) = &self.attempt {
             self.host.send(Command::Cancel(attempt.address));

@@ -1,4 +1,5 @@
-//! Event loop of the hosted driver: turns reports into radio inputs, and outputs into commands.
+//! Event loop of the driver for an embedding (host) application. It turns the application's
+//! Bluetooth events into inputs of the radio state machine, and the outputs into commands.
 
 use std::mem;
 
@@ -19,18 +20,19 @@ use crate::hosted::scanner::Scanner;
 use crate::limits::UNIT_BYTES_MAX;
 use crate::pump::Pump;
 
-/// Maximum number of host reports handled before yielding to other tasks.
+/// Maximum number of Bluetooth events from the host application that are handled before yielding to
+/// other tasks.
 const REPORTS_PER_TURN: usize = 64;
 
-/// Scan start limit for the radio, set too high to reach because [`Scanner`] enforces Android's
-/// limit.
+/// The radio state machine's limit on scan starts, set too high to reach because [`Scanner`]
+/// enforces Android's limit.
 const SCAN_REQUESTS_MAX: usize = 1_024;
 
-/// Time that the peer with the lower id gets to connect first. Shorter than a scan, because that
-/// peer may be asleep and this device sleeps once its scan ends.
+/// Time that a peer with a lower node id gets to connect first, before this device connects to it.
+/// Shorter than a scan, because that peer may be asleep and this device sleeps once its scan ends.
 const THEIR_TURN_MS: u64 = 1_500;
 
-/// Creates a pump whose radio is configured for Android's limits.
+/// Creates the radio state machine and its queues, configured for Android's limits.
 pub(super) fn pump(now_ms: u64, mut config: Config, entropy: [u8; 32]) -> (Pump, Handle, Events) {
     // Android allows one GATT operation at a time, and reports every advertisement.
     config.unsent_max = 1;
@@ -95,7 +97,7 @@ impl Driver {
         self.pump.flush().await;
     }
 
-    /// Handles queued inputs, host reports and expired timers.
+    /// Handles queued inputs, the host application's Bluetooth events and expired timers.
     pub(super) fn turn(&mut self, now_ms: u64) {
         self.run_until_idle(now_ms);
         for _ in 0..REPORTS_PER_TURN {
@@ -137,7 +139,8 @@ impl Driver {
 
     fn take_wake_request(&self) -> bool {
         let mut state = self.host.state();
-        // The host stays busy until this turn publishes its result.
+        // Keep reporting busy to the host application until this iteration of the event loop
+        // publishes its result.
         state.busy |= state.wake_requested;
         mem::take(&mut state.wake_requested)
     }
@@ -157,7 +160,8 @@ impl Driver {
     fn accept(&mut self, now_ms: u64, report: Report) -> Option<Input> {
         match report {
             Report::On { psm } => {
-                // If the adapter was already on, reports may have been dropped, so reset all state.
+                // If the adapter was already on, events from the host application may have been
+                // dropped, so reset all state.
                 self.release();
                 self.feed(now_ms, Input::Powered(false));
                 let psm = psm.filter(|_| self.channels);
@@ -218,12 +222,12 @@ impl Driver {
         self.run_until_idle(now_ms);
     }
 
-    /// Runs the radio until it is idle.
+    /// Runs the radio state machine until it is idle.
     fn run_until_idle(&mut self, now_ms: u64) {
         while let Some(outputs) = self.pump.step(now_ms) {
             let Adapter::On { psm } = self.adapter else { continue };
-            // Update INFO first: it must not reveal the mesh beacon under a payment session's
-            // address.
+            // Update the INFO characteristic first: it must not reveal the node's mesh identity
+            // under the address used for a payment session.
             let info =
                 Info { psm, unit_bytes_max: UNIT_BYTES_MAX, beacon: self.pump.radio.beacon() };
             if self.info.replace(info) != Some(info) {
@@ -251,7 +255,7 @@ impl Driver {
                 self.host.send(Command::Send { connection, bytes });
             }
             Output::Disconnect { connection } => self.connections.disconnect(connection),
-            // The pump delivers these outputs as events.
+            // `Pump` delivers these outputs to the caller as events.
             Output::Session { .. } | Output::Link(_) | Output::First { .. } | Output::NoAnswer => {}
         }
     }

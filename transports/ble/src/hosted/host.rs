@@ -11,21 +11,23 @@ use crate::hosted::frame::{Command, Report};
 use crate::hosted::nearby::Nearby;
 use crate::hosted::scanner::Scanner;
 
-/// Report queue length at which sightings are dropped. This is safe because advertisements repeat.
+/// Length of the incoming event queue at which scan results are dropped. This is safe because
+/// advertisements repeat.
 const SIGHTINGS_MAX: usize = 128;
 
-/// Report queue length at which received values are dropped (1 MiB). Links retransmit them.
+/// Length of the incoming event queue at which received values are dropped (1 MiB). Links
+/// retransmit them.
 const VALUES_MAX: usize = 512;
 
-/// Report queue length above which the queue is discarded and all connections are closed.
+/// Length of the incoming event queue above which it is discarded and all connections are closed.
 pub(super) const REPORTS_MAX: usize = 4_096;
 
 /// Number of consecutive failures at which scanning or advertising counts as broken. Isolated
 /// failures are common.
 const FAILURES_MAX: u32 = 3;
 
-/// The embedding application's interface to the driver: it passes in reports and takes out
-/// commands. Clones share the same radio.
+/// The embedding application's interface to the driver: it passes in Bluetooth events (reports) and
+/// takes out commands. Clones share the same radio.
 #[derive(Clone, Debug, Default)]
 pub struct Host(Arc<Shared>);
 
@@ -51,13 +53,14 @@ pub(super) struct State {
     /// Number of consecutive scan failures.
     pub(super) scan_failures: u32,
     pub(super) advertising_failures: u32,
-    /// The last `On` or `Off` report.
+    /// The last adapter power event (`On` or `Off`) that the application reported.
     power: Option<Report>,
     attached: bool,
 }
 
 impl Host {
-    /// Passes a report frame to the driver without waiting. Malformed frames are ignored.
+    /// Passes an encoded Bluetooth event to the driver without waiting. Malformed frames are
+    /// ignored.
     pub fn report(&self, frame: &[u8]) {
         let Some(report) = Report::decode(frame) else {
             return tracing::debug!(bytes = frame.len(), "malformed radio frame ignored");
@@ -155,7 +158,7 @@ impl Host {
         self.reset(&mut state);
     }
 
-    /// Waits for a report or a wake-up.
+    /// Waits for a Bluetooth event from the application, or a wake-up.
     pub(super) async fn changed(&self) {
         if self.state().reports.is_empty() {
             self.0.driver_needed.notified().await;
@@ -168,9 +171,9 @@ impl Host {
         self.state().reports.pop_front()
     }
 
-    /// Queues a command for the host. An advertising, scan or INFO command replaces an unread one
-    /// of its kind, and all others respond to a report, so the queue stays bounded if the host
-    /// stalls.
+    /// Queues a command for the host application. An advertising, scan or INFO command replaces an
+    /// unread one of its kind, and all others respond to a reported event, so the queue stays
+    /// bounded if the application stalls.
     pub(super) fn send(&self, mut command: Command) {
         use Command::{Advertise, Scan, SetInfo, StopAdvertising, StopScan};
         let mut state = self.state();
@@ -189,8 +192,8 @@ impl Host {
         self.0.command_ready.notify_one();
     }
 
-    /// Discards unread reports and closes the connections that they announced. Requeues the last
-    /// power state, from which a driver restarts.
+    /// Discards unread Bluetooth events and closes the connections that they announced. Requeues
+    /// the last power state, from which a driver restarts.
     fn reset(&self, state: &mut State) {
         for report in state.reports.drain(..) {
             if let Report::Connected(connected) = report {

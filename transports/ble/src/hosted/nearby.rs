@@ -38,8 +38,8 @@ impl Nearby {
         self.nodes.push_back(Node { address, id, until_ms: now_ms + RECENT_MS });
     }
 
-    /// Records a sighting of a payer or payee. It could be any known node, so it counts only if
-    /// there are none.
+    /// Records an advertisement from an unidentified payer or payee. It could be any known node, so
+    /// it counts only if there are none.
     pub(super) fn record_anonymous(&mut self, now_ms: u64) {
         self.anonymous_until_ms = now_ms + RECENT_MS;
     }

@@ -11,7 +11,8 @@ use crate::hosted::driver::{self, Driver};
 use crate::hosted::frame::{Command, encode};
 use crate::{Event, Events, Handle};
 
-/// Length of a simulation step. Every report takes effect one step after its cause.
+/// Length of a simulation step, in milliseconds. Every simulated Bluetooth event takes effect one
+/// step after its cause.
 const TICK_MS: u64 = 20;
 
 pub(super) struct Phone {

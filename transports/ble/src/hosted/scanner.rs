@@ -17,7 +17,8 @@ const WINDOW_MS: u64 = 31_000;
 /// Age at which a scan is restarted. Android downgrades a scan that has run for ten minutes.
 const RESTART_MS: u64 = 300_000;
 
-/// Retry delay after a failed scan, so that a brief fault does not use up every start.
+/// Retry delay after a failed scan, so that a brief fault does not use up the scan starts that
+/// Android allows.
 const RETRY_MS: u64 = 1_000;
 
 #[derive(Debug, Default)]

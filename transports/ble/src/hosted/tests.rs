@@ -1,4 +1,4 @@
-//! Tests of the hosted driver. All times are simulated.
+//! Tests of the Bluetooth driver for embedding (host) applications. All times are simulated.
 
 use hundi_transports::ble::advertisement::{Advertisement, Beacon};
 use hundi_transports::ble::hint::Session;
@@ -140,7 +140,7 @@ fn power_cycle_ends_links_then_recovers() {
 }
 
 #[test]
-fn wake_scans_but_reserves_start_for_payment() {
+fn wake_up_scans_leave_scan_quota_for_payment() {
     let mut pair = Pair::new();
     pair.tick();
     for _ in 0..5 {
@@ -161,7 +161,7 @@ fn wake_scans_but_reserves_start_for_payment() {
 }
 
 #[test]
-fn lost_and_long_scans_restart() {
+fn failed_and_long_running_scans_are_restarted() {
     let [mut phone, _] = Pair::new().phones;
     let session = Session { uuid: [5; 16], key: [6; 32], psm: None };
     phone.driver.pump.input(Input::Pay { session, first: vec![1], until_ms: u64::MAX });
@@ -193,7 +193,7 @@ fn nearby_count_deduplicates_rotating_addresses() {
 }
 
 #[test]
-fn report_flood_is_bounded_without_leaking_connections() {
+fn host_event_flood_is_bounded_without_leaking_connections() {
     for kind in *b"srt" {
         let (mut pair, _) = linked(0);
         let host = pair.phones[0].host.clone();
@@ -256,7 +256,8 @@ fn on_demand_scan_links_with_sleeping_peer() {
         let mut pair = Pair::seeded(seed);
         pair.phones.iter().for_each(|phone| phone.host.set_scans_on_demand(true));
         pair.input(0, Input::Hold([1; 32]));
-        // The wake-up falls in the last second of a scan that the radio had scheduled.
+        // The wake-up falls in the last second of a scan that the radio state machine had
+        // scheduled.
         pair.run(51_000);
         assert!(pair.phones.iter().all(|it| it.times(b'S').is_empty() && !it.host.is_busy()));
         pair.phones[0].host.wake();

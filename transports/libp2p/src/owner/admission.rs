@@ -146,8 +146,9 @@ impl Owner {
                 Outcome::WasLink(CloseReason::ClosedHere | CloseReason::ClosedThere)
                     | Outcome::Refused(Admission::Full)
             );
-            // A configured peer may have dialled this node as an ordinary mDNS neighbour and then
-            // rotated the link out, which is not an eviction.
+            // A configured peer may have dialled this node after finding it by mDNS, and then
+            // closed the link to give another peer a turn. That needs no long wait before
+            // redialling.
             let may_be_rotation = outcome == Outcome::WasLink(CloseReason::ClosedThere)
                 && self.connections.get(&id).is_some_and(|connection| {
                     connection.dial.is_none()

@@ -1,6 +1,6 @@
 //! Gossip handling: per-link rate limits, messages awaiting validation, and rejections.
 //!
-//! The driver interprets and validates each message.
+//! The application interprets and validates each message.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -15,7 +15,7 @@ use crate::limits::GOSSIP_PENDING_MAX;
 
 use super::{Owner, request_close};
 
-/// Gossip messages that await the driver's validation, oldest first.
+/// Gossip messages that await the application's validation, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct PendingGossip {
     sources: HashMap<MessageId, PeerId>,
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn full_pending_gossip_evicts_oldest() {
+    fn full_gossip_validation_queue_evicts_oldest_message() {
         let mut pending = PendingGossip::default();
         let source = PeerId::random();
         let id = |number: usize| MessageId::of(&number.to_le_bytes());

@@ -43,8 +43,8 @@ impl Owner {
         self.mark_linked();
     }
 
-    /// Re-adds a batch of neighbours that were displaced from the full table. libp2p reports each
-    /// neighbour only once, so they are read from its cache.
+    /// Re-adds a batch of peers that were evicted from the full mDNS address table. libp2p reports
+    /// each peer only once, so they are read from its cache.
     pub(super) fn readmit_displaced(&mut self) {
         if self.readmit_at.take_if(|at| *at <= Instant::now()).is_none() {
             return;
@@ -72,7 +72,8 @@ impl Owner {
         self.discover(found);
     }
 
-    /// Closes the oldest neighbour link when a waiting neighbour is due to get its slot.
+    /// Closes the oldest link to an mDNS-discovered peer when another such peer is due to get its
+    /// connection slot.
     pub(super) fn rotate(&mut self) {
         let Some(address) = self.targets.take_rotation(self.now()) else {
             return;

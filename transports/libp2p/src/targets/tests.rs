@@ -75,7 +75,7 @@ fn address_stays_until_all_announcements_expire() {
 }
 
 #[test]
-fn reach_list_excludes_discovered_addresses() {
+fn allowlist_prevents_dialling_mdns_addresses() {
     let mut targets = Targets::default();
     let peer = PeerId::random();
     targets.discovered(Duration::ZERO, address(7), peer, 0);
@@ -105,7 +105,7 @@ fn configured_peers_are_dialled_without_excluding_others() {
 const START: Duration = Duration::ZERO;
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Returns a scheduler that has discovered neighbours on ports 1 to `count`.
+/// Returns a scheduler that has discovered peers by mDNS on ports 1 to `count`.
 fn with_neighbours(count: usize) -> Targets {
     let mut targets = Targets::default();
     for port in 1..=u16::try_from(count).unwrap() {
@@ -126,7 +126,8 @@ fn evict(targets: &mut Targets, now: Duration, address: SocketAddr, peer: PeerId
     targets.evicted(now, address, peer, u16::MAX / 2);
 }
 
-/// Returns a scheduler that was just evicted by `peer`, a configured peer on port 1.
+/// Returns a scheduler whose link was just closed deliberately by `peer`, a configured peer on port
+/// 1.
 fn evicted_by_listed(peer: PeerId) -> Targets {
     let mut targets = Targets::default();
     targets.set_peers(START, list(&[1]).unwrap());
@@ -136,7 +137,7 @@ fn evicted_by_listed(peer: PeerId) -> Targets {
 }
 
 #[test]
-fn neighbours_are_dialled_twelve_at_once() {
+fn at_most_twelve_mdns_peers_are_dialled_at_once() {
     let mut targets = with_neighbours(72);
     let first = targets.take_due(START);
     assert_eq!(first.len(), 12);
@@ -148,7 +149,7 @@ fn neighbours_are_dialled_twelve_at_once() {
 }
 
 #[test]
-fn listed_peers_and_inbound_links_take_no_slot() {
+fn configured_and_inbound_links_do_not_limit_mdns_dials() {
     let mut targets = with_neighbours(72);
     (1..=20).for_each(|port| targets.linked(START, address(port)));
     assert_eq!(connect_due(&mut targets, START).len(), NEIGHBOURS_DIALLED_MAX);
@@ -160,7 +161,7 @@ fn listed_peers_and_inbound_links_take_no_slot() {
 }
 
 #[test]
-fn rotation_reaches_every_neighbour() {
+fn rotating_links_eventually_connects_every_mdns_peer() {
     let (mut targets, mut now) = (with_neighbours(72), START);
     let mut met: BTreeSet<_> = connect_due(&mut targets, now).into_iter().collect();
     for turn in 1..=60 {
@@ -177,7 +178,7 @@ fn rotation_reaches_every_neighbour() {
 }
 
 #[test]
-fn small_network_never_rotates() {
+fn links_are_never_replaced_in_small_network() {
     let mut targets = with_neighbours(NEIGHBOURS_DIALLED_MAX);
     connect_due(&mut targets, START);
     assert_eq!(targets.next_due(), None);
@@ -185,7 +186,7 @@ fn small_network_never_rotates() {
 }
 
 #[test]
-fn explicitly_dialled_link_is_not_rotated() {
+fn explicitly_dialled_link_is_never_replaced() {
     let mut targets = with_neighbours(72);
     let oldest = connect_due(&mut targets, START)[0];
     targets.pin(oldest);
@@ -194,7 +195,7 @@ fn explicitly_dialled_link_is_not_rotated() {
 }
 
 #[test]
-fn nodes_choose_different_neighbours() {
+fn jitter_determines_which_mdns_peers_are_dialled() {
     let mut targets = Targets::default();
     for port in 1..=72 {
         targets.discovered(START, address(port), PeerId::random(), u16::MAX - port);
@@ -203,7 +204,7 @@ fn nodes_choose_different_neighbours() {
 }
 
 #[test]
-fn neighbour_restart_ends_eviction_wait() {
+fn restarted_mdns_peer_is_redialled_without_waiting() {
     let (mut targets, peer) = (Targets::default(), PeerId::random());
     targets.discovered(START, address(1), peer, 0);
     connect_due(&mut targets, START);
@@ -218,7 +219,7 @@ fn neighbour_restart_ends_eviction_wait() {
 }
 
 #[test]
-fn listed_peer_is_only_probed_after_eviction() {
+fn configured_peer_that_dropped_link_is_only_probed() {
     let peer = PeerId::random();
     let mut targets = evicted_by_listed(peer);
     let mut probes_s = Vec::new();
@@ -235,7 +236,7 @@ fn listed_peer_is_only_probed_after_eviction() {
 }
 
 #[test]
-fn stopped_listed_peer_is_redialled_promptly() {
+fn stopped_configured_peer_is_redialled_promptly() {
     let (mut targets, mut now) = (evicted_by_listed(PeerId::random()), START);
     for _ in 0..5 {
         let due = targets.next_due().unwrap();
@@ -248,7 +249,7 @@ fn stopped_listed_peer_is_redialled_promptly() {
 }
 
 #[test]
-fn full_table_admits_newcomers_and_keeps_links() {
+fn full_mdns_table_admits_new_addresses_and_keeps_links() {
     let mut targets = with_neighbours(DISCOVERED_MAX);
     let linked = connect_due(&mut targets, START);
     for port in 1_000..2_000 {
@@ -260,7 +261,7 @@ fn full_table_admits_newcomers_and_keeps_links() {
 }
 
 #[test]
-fn address_survives_many_restarts() {
+fn mdns_address_is_kept_across_many_peer_restarts() {
     let mut targets = Targets::default();
     let peers: Vec<_> = (0..2 * PEERS_PER_ADDRESS_MAX).map(|_| PeerId::random()).collect();
     for peer in &peers {

@@ -9,7 +9,8 @@ use tokio_util::compat::TokioAsyncReadCompatExt;
 
 use super::*;
 
-/// Test fixture: the peer's end of the pipe, and the task's channels to the owner task and driver.
+/// Test fixture: the peer's end of the pipe, and the stream task's channels to the event loop and
+/// the application.
 struct Rig {
     pipe: DuplexStream,
     events: mpsc::Receiver<Event>,
@@ -79,7 +80,7 @@ fn honest_opening() -> Vec<u8> {
 }
 
 impl Rig {
-    /// Completes a valid handshake as the peer, whichever side sends its admission first.
+    /// Completes a valid handshake as the peer, whichever side accepts the link first.
     async fn open(&mut self) {
         self.pipe.write_all(&honest_opening()).await.unwrap();
         self.pipe.write_all(&framed(&[0])).await.unwrap();
@@ -152,7 +153,7 @@ async fn peer_refusal_is_reported() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn protocol_violation_gets_misbehaved_goodbye() {
+async fn protocol_violation_closes_link_and_notifies_peer() {
     let too_long = (u16::try_from(SIGNAL_BYTES_MAX).unwrap() + 1).to_le_bytes().to_vec();
     for garbage in [too_long, framed(&[]), framed(&[0]), framed(&[7, 1]), framed(&[2, 9])] {
         let mut rig = rig(true, Limits::default());

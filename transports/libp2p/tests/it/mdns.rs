@@ -114,11 +114,12 @@ fn mdns_links_two_nodes_on_lan() {
 
 #[test]
 #[ignore = "quick: needs netns"]
-fn reach_list_suppresses_mdns_neighbours() {
+fn allowlist_prevents_links_to_mdns_peers() {
     let cable = NamespacePair::new("hide");
     let listen: Vec<std::net::SocketAddr> = vec!["192.0.2.2:7001".parse().unwrap()];
     let wanted: ReachList = listen.iter().copied().collect();
-    // The second namespace has two nodes: an unlisted one with mDNS, and the listed one without.
+    // The second namespace has two nodes: one with mDNS that is not on the allowlist, and one
+    // without mDNS that is.
     let other = cable.on(1, async move {
         let announced = vec!["192.0.2.2:7002".parse().unwrap()];
         let _loud = Node::start(Config { mdns: true, ..Config::new("lan", announced) }).await;
@@ -135,7 +136,7 @@ fn reach_list_suppresses_mdns_neighbours() {
         let config = Config { mdns: true, reach: Some(wanted), ..Config::new("lan", listen) };
         let mut node = Node::start(config).await;
         let listed = node.up().await;
-        // Removing the reach list makes the node link with the mDNS neighbour too.
+        // Removing the allowlist makes the node also link with the peer found by mDNS.
         node.handle.set_reach(None).await.unwrap();
         let announced = node.up().await;
         assert_ne!(listed.link, announced.link);

@@ -19,7 +19,7 @@ async fn isolated_node() -> Node {
 }
 
 #[tokio::test]
-async fn changing_reach_list_moves_courier_between_villages() {
+async fn changing_allowlist_moves_node_between_peer_groups() {
     let (mut one, mut two, mut courier) =
         (isolated_node().await, isolated_node().await, isolated_node().await);
     let nodes = [one.address, two.address, courier.address];
@@ -30,17 +30,18 @@ async fn changing_reach_list_moves_courier_between_villages() {
     assert_eq!(at_one.handshake_hash, at_courier.handshake_hash);
     courier.publish(b"here").await;
     one.validate_until(b"here", Acceptance::Accept).await;
-    // The courier leaves the first village, which keeps dialling it.
+    // The travelling node (`courier`) leaves the first village's node, which keeps dialling it.
     courier.handle.set_reach(reach(&[nodes[1]])).await.unwrap();
     assert_eq!(courier.down(at_courier.link).await, CloseReason::NotReachable);
     assert_ne!(one.down(at_one.link).await, CloseReason::Silent, "it is told");
-    // The courier links with the second village only once both list each other.
+    // The travelling node links with the second village's node only once each has the other on its
+    // allowlist.
     two.handle.set_reach(reach(&[nodes[2]])).await.unwrap();
     let (at_two, at_courier) = (two.up().await, courier.up().await);
     assert_eq!(at_two.handshake_hash, at_courier.handshake_hash);
     courier.handle.send(at_courier.link, b"carried".to_vec()).await.unwrap();
     assert_eq!(two.message(at_two.link).await, b"carried");
-    // The courier returns to the first village.
+    // The travelling node returns to the first village.
     courier.handle.set_reach(reach(&[nodes[0]])).await.unwrap();
     two.down(at_two.link).await;
     let (at_one, at_courier) = (one.up().await, courier.up().await);
@@ -50,7 +51,7 @@ async fn changing_reach_list_moves_courier_between_villages() {
 }
 
 #[tokio::test]
-async fn unlisted_peer_gets_no_link_or_gossip() {
+async fn peer_outside_allowlist_gets_no_link_or_gossip() {
     let mut village = isolated_node().await;
     let mut neighbour = isolated_node().await;
     let mut stranger = Node::start(loopback()).await;
@@ -76,7 +77,7 @@ async fn unlisted_peer_gets_no_link_or_gossip() {
 }
 
 #[tokio::test]
-async fn shared_reach_list_links_each_pair_once() {
+async fn shared_allowlist_links_each_node_pair_once() {
     let mut nodes = Vec::new();
     for _ in 0..6 {
         nodes.push(isolated_node().await);
@@ -101,7 +102,7 @@ async fn shared_reach_list_links_each_pair_once() {
 }
 
 #[tokio::test]
-async fn restarted_listed_peer_is_redialled() {
+async fn restarted_allowlisted_peer_is_redialled() {
     let mut here = isolated_node().await;
     let there = Node::start(loopback()).await;
     let address = there.address;
@@ -116,7 +117,7 @@ async fn restarted_listed_peer_is_redialled() {
 }
 
 #[tokio::test]
-async fn reach_list_is_enforced_bounded_and_removable() {
+async fn address_allowlist_is_enforced_bounded_and_removable() {
     let (mut one, mut two) = (isolated_node().await, Node::start(loopback()).await);
     let address = two.address;
     assert_eq!(one.handle.dial(address).await, Err(DialError::NotReachable { address }));

@@ -1,4 +1,4 @@
-//! Tests of redialling after an eviction or a restart.
+//! Tests of redialling after a peer deliberately closes a link, or restarts.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ async fn assert_no_new_link(node: Node) {
 }
 
 #[tokio::test]
-async fn neither_peer_redials_after_eviction() {
+async fn neither_peer_redials_after_deliberate_close() {
     let (mut shop, mut phone) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let (at_phone, at_shop) = link(&mut phone, &mut shop).await;
     phone.handle.set_peers([shop.address].into()).await.unwrap();
@@ -29,7 +29,7 @@ async fn neither_peer_redials_after_eviction() {
 }
 
 #[tokio::test]
-async fn explicit_dial_or_restart_ends_eviction_wait() {
+async fn explicit_dial_or_peer_restart_ends_redial_wait() {
     let (mut shop, mut phone) = (Node::start(loopback()).await, Node::start(loopback()).await);
     let address = shop.address;
     phone.handle.set_peers([address].into()).await.unwrap();

@@ -9,7 +9,7 @@ use crate::frame;
 use crate::link::CloseReason;
 use crate::signal::{self, Signal};
 
-/// Responder state until the hello has selected the handshake pattern.
+/// Responder state until the central's preamble has selected the handshake pattern.
 #[derive(Debug)]
 pub(super) struct Responder {
     network: Vec<u8>,
@@ -19,7 +19,8 @@ pub(super) struct Responder {
 }
 
 impl Link {
-    /// Creates the central's end of a link, and queues the hello and first handshake message.
+    /// Creates the central's end of a link, and queues the stream preamble and first handshake
+    /// message.
     pub fn initiate(now_ms: u64, setting: &Setting<'_>, callee: Callee) -> Self {
         let (pattern, key) = match &callee {
             Callee::Stranger => (Pattern::Stranger, None),
@@ -107,14 +108,14 @@ impl Link {
         };
         let answers = handshake.is_my_turn();
         let (greeting, first) = match (pattern, self.initiator) {
-            // XX: message 1 has no payload; messages 2 and 3 carry the beacon ids.
+            // Noise XX: message 1 has no payload; messages 2 and 3 carry the peers' advertised ids.
             (Some(Pattern::Stranger), initiator) if initiator || !answers => {
                 match payload.try_into() {
                     Ok(greeting) => (Some(greeting), Vec::new()),
                     Err(_) => return self.fail(CloseReason::Misbehaved),
                 }
             }
-            // IK: message 1 carries the payment.
+            // Noise IK: message 1 carries the payment.
             (Some(Pattern::Payee), false) => (None, payload),
             _ if payload.is_empty() => (None, payload),
             _ => return self.fail(CloseReason::Misbehaved),
@@ -197,7 +198,7 @@ fn handshake(
     Handshake::new(role, &key, prologue, ephemeral).ok().map(Box::new)
 }
 
-/// Derives the link's unpredictable tag from its entropy.
+/// Derives the link's unpredictable two-byte identifier from its entropy.
 fn tag(entropy: &[u8; 32]) -> [u8; 2] {
     let [one, two, ..] = blake3::derive_key("hundi 2026 ble link tag v1", entropy);
     [one, two]

@@ -215,7 +215,7 @@ fn payment_takes_one_round_trip() {
 
 /// If the receipt is late, the handshake completes without it and the receipt follows.
 #[test]
-fn late_receipt_follows_handshake() {
+fn late_receipt_is_sent_after_handshake() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
     let mut world = World::new(1, LOSSLESS, 182, callee);
     world.run_until(|world| is_up(world, 0));
@@ -228,7 +228,7 @@ fn late_receipt_follows_handshake() {
 
 /// A payment that is too long for the handshake is sent after it.
 #[test]
-fn oversized_payment_follows_handshake() {
+fn oversized_payment_is_sent_after_handshake() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 32_769] };
     let mut world = World::new(1, LOSSLESS, 182, callee);
     world.run(5_000);
@@ -242,7 +242,7 @@ fn oversized_payment_follows_handshake() {
 /// Replaying a captured first message only delivers the same payment again. The attacker cannot
 /// decrypt the response or confirm the link, which then times out.
 #[test]
-fn replayed_payment_cannot_confirm_link() {
+fn replaying_payment_message_cannot_establish_live_link() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 1_496] };
     let mut payer = Link::initiate(0, &setting(1), callee);
     let captured: Vec<Vec<u8>> = core::iter::from_fn(|| payer.transmit(0, 182)).collect();
@@ -269,7 +269,7 @@ fn replayed_payment_cannot_confirm_link() {
     assert!(!payee.confirmed);
     payee.on_time(OPENING_MS);
     assert_eq!(payee.next_event(OPENING_MS), Some(Event::Down(CloseReason::Silent)));
-    // The replay is rejected once the session has closed or been replaced.
+    // The replay is rejected once the payee has closed or replaced its payment session.
     let other = LinkKey::from_bytes([78; 32]);
     let session = Session { key: other.public(), ..session().0 };
     for open in [None, Some((session, other))] {
@@ -282,7 +282,7 @@ fn replayed_payment_cannot_confirm_link() {
 
 /// A peer that could be a replay stays subject to the handshake's frame limit.
 #[test]
-fn unconfirmed_peer_cannot_send_large_frames() {
+fn peer_cannot_send_large_frames_before_proving_liveness() {
     let callee = Callee::Payee { session: session().0, first: vec![16; 300] };
     let mut payer = Link::initiate(0, &setting(1), callee);
     let mut payee = Link::respond(0, &setting(9), Some(session()));
@@ -300,7 +300,7 @@ fn unconfirmed_peer_cannot_send_large_frames() {
 
 /// A peripheral's stack may notify all centrals, so each must ignore fragments with other tags.
 #[test]
-fn central_ignores_fragments_with_other_tags() {
+fn central_ignores_fragments_meant_for_other_links() {
     let mut one = World::strangers(1, LOSSLESS, 182);
     let mut two = World::strangers(2, LOSSLESS, 182);
     two.links[0] = Link::initiate(0, &setting(5), Callee::Stranger);
@@ -319,7 +319,7 @@ fn central_ignores_fragments_with_other_tags() {
 
 /// A central may start a new link on a connection that its operating system kept open.
 #[test]
-fn new_hello_replaces_old_link() {
+fn new_handshake_on_same_connection_replaces_link() {
     let mut world = World::strangers(1, LOSSLESS, 182);
     world.run(500);
     let mut again = Link::initiate(500, &setting(4), Callee::Stranger);
@@ -510,7 +510,8 @@ proptest! {
             let mut bytes: Vec<u8> =
                 (0..length).map(|byte| (seed >> ((at + byte) % 57)) as u8).collect();
             if let Some(pattern) = hello.filter(|_| number == 0 && length >= 5) {
-                // Use a valid hello and frame length, so that the rest reaches the handshake.
+                // Use a valid stream preamble and frame length, so that the rest reaches the
+                // handshake.
                 bytes[..5].copy_from_slice(&[0x10 | pattern, 1, 2, 32 + 64 * pattern, 0]);
             }
             let data = Some(fragment::Data { number, first: first && number == 0, bytes: &bytes });

@@ -240,7 +240,7 @@ fn retransmissions_to_silent_peer_back_off() {
 /// A wrapped fragment 0 from an earlier stream must not start a new stream, and a first fragment
 /// must not be accepted mid-stream.
 #[test]
-fn first_flag_distinguishes_start_from_wrap_around() {
+fn first_fragment_flag_distinguishes_stream_start_from_wrap_around() {
     let mut pipe = Pipe::default();
     let receive = |pipe: &mut Pipe, first| {
         let data = Some(Data { number: 0, first, bytes: b"x" });

@@ -1,4 +1,5 @@
-//! The pending connection attempt. A controller makes one at a time, so it must yield to a payment.
+//! The pending outgoing connection attempt. A Bluetooth controller makes one at a time, so it must
+//! yield to a payment.
 
 use crate::ble::contacts::Address;
 use crate::ble::hint::Session;
@@ -8,7 +9,7 @@ use crate::ble::radio::Radio;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt {
     pub(super) address: Address,
-    /// The payee's session, or `None` for a mesh peer.
+    /// The payee's connection details, or `None` for an attempt to a mesh peer.
     pub(super) session: Option<Session>,
 }
 
@@ -39,7 +40,8 @@ impl Radio {
             return;
         }
         match &mut self.search {
-            // Neither the peer nor the current payee is at fault, so neither backs off.
+            // This node cancelled the connection attempt itself, so neither the peer nor the
+            // current payee gets a retry backoff.
             _ if obsolete => self.contacts.left(address),
             Some(search) => {
                 self.contacts.left(address);

@@ -14,7 +14,7 @@ pub(super) struct Connection {
     pub(super) link: Link,
     /// The link's id while it is up.
     pub(super) id: Option<LinkId>,
-    /// The beacon id that the peer claims.
+    /// The advertised node id that the peer claims as its own.
     pub(super) greeting: Option<[u8; GREETING_BYTES]>,
     /// Whether this connection was made to pay the current payee.
     pub(super) is_payment: bool,

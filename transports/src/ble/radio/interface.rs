@@ -37,7 +37,7 @@ pub struct Config {
     /// accepts one at a time (Android). More use each connection event better, but all are lost on
     /// disconnection.
     pub unsent_max: usize,
-    /// Mean interval between rotations of the beacon id and address. The default matches
+    /// Mean interval between changes of the advertised node id and address. The default matches
     /// Bluetooth's 15-minute address rotation. Shorter intervals disrupt peer selection; longer
     /// ones make tracking easier.
     pub rotate_ms: u64,
@@ -99,7 +99,8 @@ pub enum Input {
         /// Maximum value size, in bytes. For GATT, the MTU minus 3 and at most 512. For L2CAP, the
         /// peer's maximum SDU minus the 2-byte length prefix.
         bytes_max: usize,
-        /// The beacon from the peer's INFO characteristic, if that was read.
+        /// The peer's beacon (node id and data fingerprint) from its INFO characteristic, if that
+        /// was read.
         beacon: Option<Beacon>,
     },
     /// An [`Output::Connect`] failed or was cancelled.
@@ -136,16 +137,16 @@ pub enum Input {
     /// Sets the digest of this node's replicated records. Nodes with equal digests are in sync and
     /// normally do not connect.
     Hold([u8; 32]),
-    /// Sets the number of the newest unanswered payment, or `None` if there is none. Numbers must
-    /// increase. While one is set, the radio also contacts in-sync peers for the receipt, and again
-    /// for each newer payment.
+    /// Sets the number of the newest payment that has no receipt yet, or `None` if there is none.
+    /// Numbers must increase. While one is set, the radio also contacts in-sync peers for the
+    /// receipt, and again for each newer payment.
     Await(Option<u32>),
     /// Advertises a payment session, given with its private key, and accepts payers. `None` ends
     /// the session.
     Invite(Option<(Session, LinkKey)>),
     /// Searches for a payee and sends it a payment, retrying until it responds.
     Pay {
-        /// The session from the payment request's hint.
+        /// The payee's one-time UUID and public key, from its payment request.
         session: Session,
         /// The encoded payment offer. Persist it first, because it may arrive whatever the outcome.
         first: Vec<u8>,
@@ -215,8 +216,8 @@ pub enum Output {
         /// The connection to close.
         connection: ConnectionId,
     },
-    /// The next `Up` event is for a payment link: to the payee being searched for, or from a payer
-    /// that found the advertised session.
+    /// Announces that the next `Up` event is for a payment link: to the payee being searched for,
+    /// or from a payer that found this device's advertised payment session.
     Session {
         /// The payment link.
         link: LinkId,

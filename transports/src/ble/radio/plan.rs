@@ -29,8 +29,8 @@ impl Radio {
         self.plan_connecting(now_ms, outputs);
     }
 
-    /// Returns a random rotation interval, from 2/3 to 4/3 of the configured mean, so that its
-    /// timing does not identify the device.
+    /// Returns a random time until the next change of id and address, from 2/3 to 4/3 of the
+    /// configured mean, so that the timing does not identify the device.
     pub(super) fn rotation_ms(&mut self) -> u64 {
         self.config.rotate_ms * 2 / 3 + self.entropy.below(self.config.rotate_ms * 2 / 3 + 1)
     }
@@ -54,7 +54,8 @@ impl Radio {
             return;
         }
         let wanted = self.advertisement();
-        // Change address around a payment session, so that it cannot be linked to the beacon.
+        // Change address before and after a payment session, so that observers cannot link the
+        // session to this node's mesh advertisements.
         let is_session = |shown| matches!(shown, Advertisement::Payee(_));
         let ties = |shown| shown != wanted && (is_session(shown) || is_session(wanted));
         self.new_address |= self.last_advertisement.is_some_and(ties);
@@ -91,7 +92,7 @@ impl Radio {
 
     fn plan_connecting(&mut self, now_ms: u64, outputs: &mut Vec<Output>) {
         self.choose_at_ms = None;
-        // A controller makes one connection at a time.
+        // A Bluetooth controller makes one connection attempt at a time.
         if self.connecting.is_some() || self.want() == Want::Nothing {
             return;
         }
@@ -99,7 +100,7 @@ impl Radio {
             if let Some(address) = search.take_address(now_ms) {
                 let psm = search.session.psm;
                 // Mark the payee as connected, so that no second connection is made when it resumes
-                // its mesh beacon.
+                // its mesh advertisements.
                 self.contacts.connected(now_ms, address);
                 self.connecting = Some(Attempt { address, session: Some(search.session) });
                 outputs.push(Output::Connect { address, psm });

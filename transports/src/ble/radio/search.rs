@@ -52,7 +52,8 @@ impl Search {
 /// any mesh peer may be the payee. A node that advertises a session itself keeps its inbound
 /// connections, which may be from its payers.
 impl Radio {
-    /// Returns whether such a connection could hide the payee from the running search.
+    /// Returns whether a connection in this `role` could hide the payee from the running search.
+    /// `pays` is true for the connection to the payee itself.
     pub(super) fn blocks_search(&self, role: Role, pays: bool) -> bool {
         self.search.is_some() && !pays && (role == Role::Central || self.invited.is_none())
     }

@@ -22,7 +22,7 @@ pub(crate) fn file() -> Value {
     json!({ "series": series, "sockets": [socket()] })
 }
 
-/// Records every frame of a socket link, from handshake to goodbye.
+/// Records every frame of a socket link, from handshake to close.
 fn socket() -> Value {
     let (tag, entropy) = ("0011223344556677", [[1; 32], [2; 32]]);
     let (mut one, first) = End::initiate(tag.as_bytes(), entropy[0]);

@@ -24,9 +24,10 @@ fn settling_above_limit_violates_solvency() {
     assert_violates(&world.facts(), Solvency, "settled 1001 out of serial 1 with limit 1000");
 }
 
-/// Two keys of one customer share a single guarantee, whichever of them double-spends.
+/// The bank's double-spend guarantee is per customer: two keys of one customer share it, whichever
+/// of them double-spends.
 #[test]
-fn second_guarantee_per_customer_violates_solvency() {
+fn paying_double_spend_guarantee_twice_per_customer_violates_solvency() {
     let (mut world, people) = three_customers();
     let mut other = world.person(14);
     world.bank().holders.last_mut().unwrap().customer = people[0].customer;
@@ -67,7 +68,7 @@ fn second_guarantee_per_customer_violates_solvency() {
         world.post(Some(made.id), &moved);
         world.answer(made, Some(0), 250, true);
     };
-    // Paying 250 under each key uses up the shared guarantee of 500.
+    // Paying 250 for each key's double spend uses up the 500 that the bank guarantees per customer.
     pay(&mut world, 0, 250);
     pay(&mut world, 3, 250);
     assert_passes(&world.facts());
@@ -103,7 +104,7 @@ fn overdrawn_customer_is_reported() {
 }
 
 #[test]
-fn reserve_in_wrong_currency_is_reported() {
+fn funds_reserved_in_wrong_currency_are_reported() {
     let (mut world, people, _) = settled_scenario();
     let reserve = Account::Reserve { author: people[0].author(), serial: 1 };
     world.post(None, &[(Account::Nostro, -5), (reserve, 5)]);
@@ -143,7 +144,7 @@ fn payment_without_valid_entry_is_reported() {
 }
 
 #[test]
-fn wrong_or_missing_outcome_is_reported() {
+fn wrong_or_missing_payment_outcome_is_reported() {
     let (mut world, mut people, made) = settled_scenario();
     world.answer(&made[0], Some(0), 99, true);
     assert_violates(&world.facts(), ExactlyOnce, "finally answered");
@@ -158,7 +159,7 @@ fn wrong_or_missing_outcome_is_reported() {
 }
 
 #[test]
-fn return_without_payee_waiver_is_reported() {
+fn reversing_settled_payment_without_payee_refusal_is_reported() {
     let (mut world, people, made) = settled_scenario();
     world.answer(&made[0], Some(2), 100, true);
     assert_violates(&world.facts(), ExactlyOnce, "answered Some(0), later Some(2)");

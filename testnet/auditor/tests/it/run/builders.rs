@@ -44,8 +44,8 @@ fn signed(network: &[u8; 32], tag: u8, context: &str, record: &[u8], by: &Keys) 
     [&[tag], record, &by.sign(&id)].concat()
 }
 
-/// Builds a certificate with both roles. `honours` lists earlier certificates as (number, last
-/// valid epoch).
+/// Builds a certificate for both issuing and settling. `honours` partly revokes earlier
+/// certificates, as (certificate number, last valid bulletin number).
 pub(crate) fn certificate(
     network: &[u8; 32],
     root: &Keys,
@@ -244,7 +244,7 @@ pub(crate) fn entry(
     if !plaintext.is_empty() {
         let iv = mac("hundi v1 body iv", network, &key, &[&head, &plaintext[..34], plaintext]);
         body.extend(iv);
-        // The view tag and wrapped key are zero, because no test decrypts as the payee.
+        // The payee's key hint and wrapped key are zero, because no test decrypts as the payee.
         body.extend([0; 33]);
         let stream_key = hash("hundi v1 body stream", network, &[&key, &iv]);
         body.extend(stream(stream_key, plaintext));

@@ -1,5 +1,5 @@
-//! Tests of the loss rule checks after a double spend: who is paid from the reserve, who from the
-//! guarantee, and in which order.
+//! Tests of the checks on payouts after a double spend: who is paid from the payer's reserved
+//! funds, who from the bank's guarantee, and in which order.
 
 use super::builders::{self, Draft, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, settled_scenario, terms, three_customers};
@@ -16,7 +16,7 @@ struct Contested {
     undisputed: SignedEntry,
     paid: SignedEntry,
     waiting: SignedEntry,
-    /// A template for further entries at the contested sequence number.
+    /// A template for further log entries with the double-spent sequence number.
     draft: Draft,
 }
 
@@ -55,8 +55,8 @@ impl Contested {
         self.world.bank().draws.push(Draw { author, clock_s, step });
     }
 
-    /// Provisionally pays the waiting entry, with the given amounts from the reserve and the
-    /// guarantee.
+    /// Provisionally pays the double-spent payment of 500, with the given amounts from the payer's
+    /// reserved funds and the bank's guarantee.
     fn pay_waiting(&mut self, reserve: i64, guarantee: i64) {
         let [payer, _, second] = &self.people;
         let author = payer.author();
@@ -83,14 +83,14 @@ fn correctly_handled_double_spend_passes() {
 }
 
 #[test]
-fn unpaid_undisputed_payment_is_reported() {
+fn unpaid_payment_preceding_double_spend_is_reported() {
     let mut of = Contested::new(500);
     of.world.arrive(&of.undisputed.bytes);
     assert_violates(&of.world.facts(), LossRule, "100, below them, was never paid");
 }
 
 #[test]
-fn undisputed_payment_must_not_be_provisional() {
+fn payment_preceding_double_spend_must_not_be_paid_provisionally() {
     let mut of = Contested::new(500);
     of.world.arrive(&of.undisputed.bytes);
     of.end_of_claims();
@@ -103,7 +103,7 @@ fn undisputed_payment_must_not_be_provisional() {
 }
 
 #[test]
-fn payment_fitting_reserve_must_be_paid() {
+fn double_spend_covered_by_reserved_funds_must_be_paid() {
     let mut of = Contested::new(500);
     // The reserve has 300 left after setting aside the undisputed 100, so 301 does not fit.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
@@ -125,7 +125,7 @@ fn payment_fitting_reserve_must_be_paid() {
 }
 
 #[test]
-fn payment_exceeding_reserve_must_wait() {
+fn double_spend_exceeding_reserved_funds_must_not_be_paid_yet() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     // The reserve holds 400, but 100 of it is set aside for the undisputed payment.
@@ -138,8 +138,9 @@ fn payment_exceeding_reserve_must_wait() {
 
 /// Where the specification allows a choice, the audit passes whether or not the bank pays.
 #[test]
-fn unspecified_cases_allow_either_decision() {
-    // The payee refused the undisputed 100, which may or may not stay set aside.
+fn bank_may_pay_or_not_where_specification_is_silent() {
+    // The payee refused the undisputed payment of 100, so the bank may or may not keep that amount
+    // set aside.
     for paid in [false, true] {
         let mut of = Contested::new(500);
         of.world.deliver_receipt(&of.people[1], &of.undisputed, 7, 0);
@@ -187,7 +188,7 @@ fn unspecified_cases_allow_either_decision() {
         }
         assert_passes(&of.world.facts());
     }
-    // The grant has a policy, which the bank may or may not enforce.
+    // The grant restricts payees or categories, which the bank may or may not enforce.
     for paid in [false, true] {
         let mut world = World::new();
         let [mut payer, payee] = [11, 12].map(|number| world.person(number));
@@ -216,9 +217,10 @@ fn unspecified_cases_allow_either_decision() {
     }
 }
 
-/// Money released by a close entry before the double spend was detected is not available to payees.
+/// Reserved funds that were released when the payer closed its grant, before the double spend was
+/// detected, are not available to payees.
 #[test]
-fn released_reserve_is_not_owed_to_payees() {
+fn funds_released_before_double_spend_detection_are_not_owed() {
     let (mut world, mut people, _) = settled_scenario();
     let [payer, first, _] = &mut people;
     world.facts.honest.remove(&payer.author());
@@ -236,10 +238,10 @@ fn released_reserve_is_not_owed_to_payees() {
     assert_passes(&world.facts());
 }
 
-/// A release after the claim deadline does not reduce the reserve that was available when a payment
-/// arrived.
+/// Releasing reserved funds after the claim deadline does not reduce what was available when a
+/// payment arrived.
 #[test]
-fn later_release_does_not_excuse_unpaid_entry() {
+fn payment_stays_owed_when_reserved_funds_are_released_later() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
     (of.draft.amount, of.draft.spent_total) = (300, 400);
@@ -256,9 +258,10 @@ fn later_release_does_not_excuse_unpaid_entry() {
     );
 }
 
-/// Contradicting document entries get their author frozen, but do not make its payments contested.
+/// Contradicting entries in an author's document log get it frozen, but its payments must still be
+/// paid as usual.
 #[test]
-fn document_conflict_leaves_payments_owed() {
+fn payments_stay_owed_despite_conflict_in_document_log() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     world.facts.honest.remove(&payer.author());
@@ -280,8 +283,8 @@ fn document_conflict_leaves_payments_owed() {
 fn earliest_double_spend_sets_undisputed_amount() {
     let mut of = Contested::new(500);
     let [payer, first, second] = &of.people;
-    // A payment of 60 conflicts with the first 100, so nothing is set aside and 400 remains for
-    // both.
+    // A payment of 60 conflicts with the first payment of 100, so nothing is set aside as
+    // undisputed and 400 remains for both.
     let draft =
         Draft { sequence: 0, previous: [0; 32], amount: 60, spent_total: 60, ..of.draft.clone() };
     let other = of.world.sign(&payer.keys, &draft, &builders::payment(second.author()));
@@ -304,14 +307,16 @@ fn earliest_double_spend_sets_undisputed_amount() {
     );
 }
 
-/// A waiting payment that fits the guarantee must be paid, unless one of the exclusions applies.
+/// A double-spent payment that the bank's guarantee can cover must be paid, unless one of the
+/// exclusions below applies.
 #[test]
-fn eligible_payment_must_be_paid_from_guarantee() {
+fn bank_guarantee_must_cover_eligible_double_spend_victim() {
     let waiting = |guarantee: u64, amount: u64| {
         let mut of = Contested::new(guarantee);
         of.settle_undisputed();
         let [payer, first, _] = &of.people;
-        // Use up the reserve with another payment, so that only the guarantee remains.
+        // Use up the payer's reserved funds with another payment, so that only the bank's guarantee
+        // remains.
         (of.draft.amount, of.draft.spent_total) = (300, 400);
         let pay = builders::payment(first.author());
         let all = of.world.sign(&payer.keys, &of.draft, &pay);
@@ -330,11 +335,12 @@ fn eligible_payment_must_be_paid_from_guarantee() {
     let (mut of, _, _) = waiting(500, 250);
     ended(&mut of);
     assert_violates(&of.world.facts(), LossRule, "250 passed over");
-    // Excluded: the payment exceeds half of the guarantee.
+    // No payout is due if the payment exceeds half of the bank's double-spend guarantee.
     let (mut of, _, _) = waiting(499, 250);
     ended(&mut of);
     assert_passes(&of.world.facts());
-    // Excluded: the payee refused, knew of the freeze, or is linked to the payer.
+    // No payout is due if the payee refused, knew that the payer was frozen, or is related to the
+    // payer.
     let (mut of, third, made) = waiting(500, 250);
     of.world.deliver_receipt(&third, &made, 7, 0);
     ended(&mut of);
@@ -348,7 +354,7 @@ fn eligible_payment_must_be_paid_from_guarantee() {
     of.world.bank().links.push(link);
     ended(&mut of);
     assert_passes(&of.world.facts());
-    // Excluded: the payee accepted two contradicting payments.
+    // No payout is due if the payee accepted two contradicting payments.
     let (mut of, third, made) = waiting(500, 250);
     (of.draft.amount, of.draft.spent_total) = (251, 351);
     let pay = builders::payment(third.author());
@@ -358,7 +364,7 @@ fn eligible_payment_must_be_paid_from_guarantee() {
     of.world.deliver_receipt(&third, &other, 0, 0);
     ended(&mut of);
     assert_passes(&of.world.facts());
-    // Excluded: the guarantee pool is empty.
+    // No payout is due if the pool that funds the bank's guarantees is empty.
     let (mut of, _, _) = waiting(500, 250);
     of.world.post(None, &[(Account::GuaranteePool, -5_000), (Account::LossExpense, 5_000)]);
     ended(&mut of);
@@ -366,7 +372,7 @@ fn eligible_payment_must_be_paid_from_guarantee() {
 }
 
 #[test]
-fn paying_out_of_arrival_order_is_reported() {
+fn paying_double_spends_out_of_arrival_order_is_reported() {
     let mut of = Contested::new(500);
     of.settle_undisputed();
     // Rewrite the journal so that the bank pays the 500, although the 600 arrived first.
@@ -397,23 +403,23 @@ fn guarantee_payout_before_claim_deadline_is_reported() {
 }
 
 #[test]
-fn payout_order_must_be_drawn_after_deadline() {
+fn random_payout_order_must_be_chosen_after_claim_deadline() {
     let mut of = Contested::new(500);
     of.draw();
     of.end_of_claims();
     of.pay_waiting(300, 200);
     assert_violates(&of.world.facts(), LossRule, "no randomness drawn");
-    // A draw made after the payout does not count either.
+    // Choosing the random payout order after the payout does not count either.
     of.draw();
     assert_violates(&of.world.facts(), LossRule, "no randomness drawn");
 }
 
 #[test]
-fn leftover_reserve_must_pay_waiting_entry() {
+fn leftover_reserved_funds_must_pay_double_spend_victim() {
     let mut of = Contested::new(500);
     let [payer, _, second] = &of.people;
-    // 301 does not fit while 100 is set aside. That 100 is never claimed, so 400 remains at the
-    // deadline.
+    // The reserved funds do not cover 301 while the undisputed 100 is set aside. That 100 is never
+    // claimed, so 400 remains at the deadline.
     (of.draft.amount, of.draft.spent_total) = (301, 401);
     let made = of.world.sign(&payer.keys, &of.draft, &builders::payment(second.author()));
     of.world.arrive(&made.bytes);
@@ -424,7 +430,7 @@ fn leftover_reserve_must_pay_waiting_entry() {
 }
 
 #[test]
-fn payee_share_above_half_guarantee_is_reported() {
+fn paying_one_payee_over_half_of_bank_guarantee_is_reported() {
     let mut of = Contested::new(399);
     of.end_of_claims();
     of.draw();
@@ -433,7 +439,7 @@ fn payee_share_above_half_guarantee_is_reported() {
 }
 
 #[test]
-fn guarantee_payout_above_pool_is_reported() {
+fn payout_exceeding_bank_guarantee_fund_is_reported() {
     let mut of = Contested::new(500);
     of.end_of_claims();
     of.draw();
@@ -443,7 +449,7 @@ fn guarantee_payout_above_pool_is_reported() {
 }
 
 #[test]
-fn guarantee_to_linked_or_complicit_payee_is_reported() {
+fn compensating_related_or_complicit_payee_is_reported() {
     let mut of = Contested::new(500);
     let link = [of.people[2].customer, of.people[0].customer];
     of.end_of_claims();
@@ -484,7 +490,7 @@ fn guarantee_payout_without_double_spend_is_reported() {
 }
 
 #[test]
-fn early_rejection_of_contested_payment_is_reported() {
+fn rejecting_double_spent_payment_before_claim_deadline_is_reported() {
     let mut of = Contested::new(0);
     of.world.answer(&of.waiting, Some(16), 0, true);
     assert_violates(&of.world.facts(), LossRule, "outcome 16");
@@ -498,7 +504,8 @@ fn early_rejection_of_contested_payment_is_reported() {
 #[test]
 fn rejection_with_false_reason_is_reported() {
     for outcome in [17, 18, 19, 20, 21, 22] {
-        // Use a double spender's payment, so that the rejection does not also violate invariant I2.
+        // Use a double spender's payment, so that the rejection does not also count as a loss
+        // between honest parties.
         let mut of = Contested::new(500);
         of.world.answer(&of.waiting, Some(outcome), 0, true);
         assert_violates(&of.world.facts(), LossRule, &format!("outcome {outcome}, for which"));
@@ -506,7 +513,7 @@ fn rejection_with_false_reason_is_reported() {
 }
 
 #[test]
-fn reserve_release_during_double_spend_is_reported() {
+fn releasing_reserved_funds_to_double_spender_is_reported() {
     let mut of = Contested::new(500);
     let payer = &of.people[0];
     let reserve = Account::Reserve { author: payer.author(), serial: 1 };

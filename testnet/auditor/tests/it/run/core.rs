@@ -1,5 +1,5 @@
 //! Tests of the retention rules in the specification's "What is held" section that the sync test
-//! vectors do not cover. Each test counts the entries in the resulting core set.
+//! vectors do not cover. Each test counts the log entries that a node must then replicate.
 
 use super::builders::{self, CheckpointFields, Draft, Keys, SignedEntry, Terms};
 use super::world::{CLAIM_UNTIL, Person, World, terms};
@@ -20,7 +20,8 @@ impl NodeFixture {
         let [mut payer, payee] = [11, 12].map(|number| world.person(number));
         world.grant(&payer, of);
         let made: Vec<SignedEntry> = (0..3).map(|_| world.pay(&mut payer, &payee, 100)).collect();
-        // Entry admission does not depend on honesty, so disable the checks on honest authors.
+        // Which entries are replicated does not depend on honesty, so disable the checks on honest
+        // authors.
         world.facts.honest.clear();
         let mut held = world.facts.banks[0].signed.clone();
         held.extend(made.iter().map(|made| world.facts.items.note(&made.bytes)));
@@ -37,15 +38,15 @@ impl NodeFixture {
         self.held.push(number);
     }
 
-    /// Adds a certificate that authorises `key`, with the given epoch limits on earlier
-    /// certificates.
+    /// Adds a certificate that authorises `key`, and revokes earlier certificates after the
+    /// bulletin numbers in `honours`.
     fn certificate(&mut self, number: u16, key: &Keys, honours: &[(u16, u32)]) {
         let (network, root) = (self.world.network, self.world.root.clone());
         self.hold(&builders::certificate(&network, &root, number, key, honours));
     }
 
-    /// Asserts that the core set has `expected` entries, by finding the highest count that the
-    /// auditor accepts.
+    /// Asserts that the node must replicate `expected` log entries, by finding the highest count
+    /// that the auditor accepts.
     #[track_caller]
     fn assert_core_entries(&mut self, expected: u64) {
         let judged = |core_entries| {
@@ -63,11 +64,11 @@ impl NodeFixture {
 }
 
 #[test]
-fn grant_terms_limit_core_entries() {
+fn only_entries_within_grant_terms_are_replicated() {
     NodeFixture::new(&terms(1, 300, 0)).assert_core_entries(3);
     NodeFixture::new(&terms(1, 200, 0)).assert_core_entries(2);
     NodeFixture::new(&Terms { first_sequence: 1, ..terms(1, 300, 0) }).assert_core_entries(2);
-    // The carry window is 64 entries long and ends at the highest `carry_to` of any grant.
+    // Nodes replicate only the 64 sequence numbers that end at the highest `carry_to` of any grant.
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     let (world, payer) = (&mut of.world, &of.payer);
     world.grant(payer, &Terms { first_sequence: 2, ..terms(2, 5, 0) });
@@ -87,7 +88,7 @@ fn entries_expire_after_claim_deadline() {
 }
 
 #[test]
-fn checkpoint_removes_decided_entries() {
+fn entries_covered_by_bank_checkpoint_are_no_longer_replicated() {
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     let ids: Vec<[u8; 32]> = of.made.iter().map(|made| made.id).collect();
     let said = CheckpointFields { number: 1, frontier: None, live: &[], names: &[(2, ids[2], 0)] };
@@ -113,7 +114,7 @@ fn later_certificate_revokes_earlier_records() {
         of.certificate(2, &online, &[(1, epoch_last)]);
         of.assert_core_entries(expected);
     }
-    // A checkpoint with its frontier at the last payment leaves no entries in the core set.
+    // A bank checkpoint that covers the log up to the last payment leaves no entries to replicate.
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     let frontier = Some((2, of.made[2].id));
     of.checkpoint(&CheckpointFields { number: 1, frontier, live: &[], names: &[] });
@@ -144,7 +145,7 @@ fn oldest_certificates_and_grants_are_evicted() {
 /// Of two certificates with the same number, the one with the higher id is retained. Records signed
 /// under the other are dropped.
 #[test]
-fn replacing_certificate_drops_its_records() {
+fn replacing_certificate_drops_records_signed_under_it() {
     let mut seen = [false; 2];
     for other in 20..40 {
         let mut of = NodeFixture::new(&terms(1, 300, 0));
@@ -158,7 +159,8 @@ fn replacing_certificate_drops_its_records() {
         seen[usize::from(displaced)] = true;
         of.hold(&second);
         of.assert_core_entries(if displaced { 0 } else { 3 });
-        // With a grant under each certificate, the entries are admitted whichever certificate wins.
+        // With a grant under each certificate, the entries are replicated whichever certificate
+        // wins.
         let sealing = of.world.bank_sealing;
         let again = builders::grant(&network, &other, &of.payer.keys, &sealing, &terms(1, 300, 0));
         of.hold(&again);
@@ -168,7 +170,7 @@ fn replacing_certificate_drops_its_records() {
 }
 
 #[test]
-fn only_first_64_document_entries_are_admitted() {
+fn only_first_64_document_entries_are_replicated() {
     let mut of = NodeFixture::new(&terms(1, 300, 0));
     for (sequence, expected) in [(0, 4), (63, 5), (64, 5)] {
         let previous = [u8::from(sequence > 0); 32];

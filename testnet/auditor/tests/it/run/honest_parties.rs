@@ -28,7 +28,7 @@ fn unsettled_accepted_payment_is_reported() {
 
 /// A payment that an honest payee accepted is owed, even if it exceeds the grant's limit.
 #[test]
-fn accepted_payment_above_limit_is_owed() {
+fn bank_must_pay_accepted_payment_even_above_limit() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 1_001);
@@ -39,7 +39,7 @@ fn accepted_payment_above_limit_is_owed() {
 }
 
 #[test]
-fn late_or_refused_payment_is_not_owed() {
+fn bank_need_not_pay_late_or_refused_payment() {
     let (mut world, mut people) = three_customers();
     let [payer, first, second] = &mut people;
     let refused = world.pay(payer, first, 100);
@@ -57,7 +57,7 @@ fn late_or_refused_payment_is_not_owed() {
 /// A payment encrypted with a key that the bank cannot derive is owed once a receipt discloses the
 /// key.
 #[test]
-fn undecryptable_payment_is_owed_after_receipt() {
+fn undecryptable_payment_must_be_paid_once_receipt_discloses_key() {
     let (mut world, people) = three_customers();
     let [payer, first, _] = &people;
     let draft = payer.next(1, 100);
@@ -102,7 +102,7 @@ fn contradiction_by_honest_author_is_reported() {
 }
 
 #[test]
-fn proof_against_honest_author_is_reported() {
+fn double_spend_proof_against_honest_author_is_reported() {
     let (mut world, people) = three_customers();
     let [payer, first, second] = &people;
     let draft = payer.next(1, 10);
@@ -137,7 +137,7 @@ fn sending_before_persisting_is_reported() {
 }
 
 #[test]
-fn signing_with_stopped_key_is_reported() {
+fn signing_after_detecting_cloned_key_is_reported() {
     let (mut world, people, _) = settled_scenario();
     let author = people[0].author();
     world.facts.stops.push(Stop { author, step: world.step });
@@ -147,7 +147,7 @@ fn signing_with_stopped_key_is_reported() {
 }
 
 #[test]
-fn conflicting_payee_verdicts_are_reported() {
+fn payee_accepting_and_refusing_same_payment_is_reported() {
     let (mut world, people, made) = settled_scenario();
     world.deliver_receipt(&people[1], &made[0], 0, 0);
     world.deliver_receipt(&people[1], &made[0], 0, 0);

@@ -8,7 +8,7 @@ use hundi_auditor::facts::{Account, Arrival};
 use hundi_auditor::run::Invariant::{ExactlyOnce, LossRule};
 
 #[test]
-fn paying_late_claim_is_reported() {
+fn paying_entry_that_missed_claim_deadline_is_reported() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -27,14 +27,15 @@ fn paying_wrong_payee_is_reported() {
 }
 
 #[test]
-fn paying_payee_who_refused_or_knew_freeze_is_reported() {
+fn settling_payment_refused_or_accepted_despite_freeze_is_reported() {
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
     world.freeze(payer);
     world.deliver_receipt(first, &made, 0, 1);
     world.deliver_and_settle(&made, payer, first, 100);
-    // The payee's freeze list (epoch 1) predates the freeze (epoch 2), so paying it is correct.
+    // The payee's list of freezes (as of bulletin 1) predates this freeze (bulletin 2), so paying
+    // it is correct.
     assert_passes(&world.facts());
     let made = world.pay(payer, first, 100);
     world.arrive(&made.bytes);
@@ -49,7 +50,8 @@ fn paying_payee_who_refused_or_knew_freeze_is_reported() {
     world.settle(&made, payer, first, 100);
     assert_violates(&world.facts(), LossRule, "the payee knew");
 
-    // A receipt's epoch 0 means no freeze list, even if the freeze is from epoch 0.
+    // Epoch 0 in a receipt means that the payee had no list of freezes, even if the freeze itself
+    // is from epoch 0.
     let (mut world, mut people) = three_customers();
     let [payer, first, _] = &mut people;
     let made = world.pay(payer, first, 100);
@@ -69,7 +71,7 @@ fn paying_payee_who_refused_or_knew_freeze_is_reported() {
 /// An undecryptable entry may be rejected only a week after the claim deadline, because a receipt
 /// could still disclose its key. A malformed plaintext may be rejected immediately.
 #[test]
-fn undecryptable_entry_gets_one_week_grace() {
+fn undecryptable_entry_may_be_rejected_only_week_after_deadline() {
     let (mut world, people) = three_customers();
     let [payer, first, _] = &people;
     let (network, sealing) = (world.network, world.bank_sealing);
@@ -184,7 +186,7 @@ fn refund_exceeding_or_mismatching_original_is_reported() {
 }
 
 #[test]
-fn early_reserve_release_requires_close() {
+fn releasing_reserved_funds_early_requires_payer_to_close_grant() {
     let release = |world: &mut World, payer: &Person, amount: i64| {
         let reserve = Account::Reserve { author: payer.author(), serial: 1 };
         world.post(None, &[(reserve, -amount), (Account::Customer(payer.customer), amount)]);
@@ -193,8 +195,8 @@ fn early_reserve_release_requires_close() {
     release(&mut world, &people[0], 850);
     assert_violates(&world.facts(), LossRule, "it was not closed");
     world.bank().transactions.pop();
-    // This payment of 30 is still in transit when the close entry arrives, so 30 must stay
-    // reserved.
+    // This payment of 30 is still in transit when the log entry that closes the grant arrives, so
+    // 30 must stay reserved.
     let [payer, first, _] = &mut people;
     let late = world.pay(payer, first, 30);
     let draft = Draft { kind: 4, amount: 0, ..payer.next(1, 0) };
@@ -202,7 +204,7 @@ fn early_reserve_release_requires_close() {
     world.arrive(&close.bytes);
     release(&mut world, payer, 820);
     assert_passes(&world.facts());
-    // The release must not precede the close entry's arrival.
+    // The reserved funds must not be released before the log entry that closes the grant arrives.
     let close = world.bank().arrivals.pop().unwrap();
     world.bank().arrivals.push(Arrival { step: u64::MAX, ..close.clone() });
     assert_violates(&world.facts(), LossRule, "before its close came");
@@ -217,7 +219,8 @@ fn early_reserve_release_requires_close() {
     world.arrive(&close.bytes);
     release(&mut world, payer, 821);
     assert_violates(&world.facts(), LossRule, "less than was promised");
-    // From the claim deadline on, the whole reserve may be released without a close entry.
+    // From the claim deadline on, all reserved funds may be released even if the payer never closed
+    // the grant.
     let (mut world, people, _) = settled_scenario();
     world.clock_s = CLAIM_UNTIL;
     release(&mut world, &people[0], 850);
@@ -225,7 +228,7 @@ fn early_reserve_release_requires_close() {
 }
 
 #[test]
-fn later_grant_allows_release_before_close() {
+fn using_later_grant_allows_releasing_earlier_grants_reserved_funds() {
     let (mut world, mut people, _) = settled_scenario();
     let payer = &mut people[0];
     let draft = Draft { kind: 4, amount: 0, ..payer.next(1, 0) };
@@ -242,7 +245,7 @@ fn later_grant_allows_release_before_close() {
 }
 
 #[test]
-fn bearer_grant_forbids_guarantee_and_early_release() {
+fn bearer_grant_allows_neither_compensation_nor_early_fund_release() {
     let mut world = World::new();
     let people = [11, 12, 13].map(|number| world.person(number));
     let [payer, first, second] = &people;
@@ -253,7 +256,7 @@ fn bearer_grant_forbids_guarantee_and_early_release() {
         .map(|payee| world.sign(&payer.keys, &draft, &builders::payment(payee.author())));
     world.deliver_and_settle(&made[0], payer, first, 1_000);
     world.arrive(&made[1].bytes);
-    // The first claim wins, so the second may be rejected immediately.
+    // A bearer grant pays only the first claim, so the second may be rejected immediately.
     world.answer(&made[1], Some(16), 0, true);
     world.freeze(payer);
     assert_passes(&world.facts());

@@ -104,7 +104,7 @@ fn diverged_idle_nodes_are_reported() {
 }
 
 #[test]
-fn scoped_nodes_must_agree_only_within_range() {
+fn sharded_nodes_need_agree_only_on_shared_authors() {
     let (mut world, people, made) = settled_scenario();
     let place =
         hundi_auditor::sync::position(&world.network, &people[0].author().to_bytes()) >> 63 << 63;
@@ -147,7 +147,7 @@ fn missing_double_spend_proof_is_reported() {
 }
 
 #[test]
-fn partitioned_double_spend_needs_no_proof() {
+fn double_spend_split_across_network_partitions_needs_no_proof() {
     let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let mut nodes = [world.node(0, &[&made[0]]), world.node(1, &[&made[1]])];
@@ -158,7 +158,7 @@ fn partitioned_double_spend_needs_no_proof() {
 
 /// Nodes need not hold a double-spend proof against an author that has no valid grant.
 #[test]
-fn author_without_grant_needs_no_proof() {
+fn double_spend_by_author_without_grant_needs_no_proof() {
     let (mut world, people) = three_customers();
     let made = double_spend(&mut world, &people);
     let mut node = world.node(0, &[&made[0], &made[1]]);
@@ -194,9 +194,9 @@ fn missing_freeze_after_double_spend_is_reported() {
     assert_passes(&world.facts());
 }
 
-/// A node may hold at most the 64 entries of an author's carry window in its core set.
+/// A node may replicate at most a window of 64 log entries per author.
 #[test]
-fn entries_beyond_carry_window_are_reported() {
+fn replicating_over_64_entries_per_author_is_reported() {
     let (mut world, people) = three_customers();
     let payer = &people[0];
     world.facts.honest.remove(&payer.author());
@@ -209,7 +209,7 @@ fn entries_beyond_carry_window_are_reported() {
         })
         .collect();
     let mut node = world.node(0, &made.iter().collect::<Vec<_>>());
-    // Clear the digest, because the test model ignores carry windows.
+    // Clear the digest, because the test model ignores the limit of 64 entries per author.
     node.digest = None;
     node.counters = Some(Counters { core_entries: 64, ..Counters::default() });
     world.facts.moments.push(Moment { quiet: false, nodes: vec![node] });
@@ -219,7 +219,7 @@ fn entries_beyond_carry_window_are_reported() {
 }
 
 #[test]
-fn counters_above_limits_are_reported() {
+fn node_resource_use_above_limits_is_reported() {
     let within = Counters {
         core_entries: 2,
         cache_items: [10, 10],

@@ -44,7 +44,7 @@ impl TwoGrants {
         self.world.bank().draws.push(Draw { author, clock_s, step });
     }
 
-    /// Pays the waiting 350 provisionally from both reserves.
+    /// Provisionally pays the conflicting payment of 350 from the funds reserved for both grants.
     fn pay(&mut self) {
         let pending = Account::PendingIn(self.people[2].customer);
         let moved = [(self.reserve(1), -100), (self.reserve(2), -250), (pending, 350)];
@@ -54,7 +54,7 @@ impl TwoGrants {
 }
 
 #[test]
-fn waiting_payment_draws_on_all_reserves() {
+fn double_spend_is_paid_from_reserves_of_all_grants() {
     let mut of = TwoGrants::new();
     assert_passes(&of.world.facts());
     of.draw_at(2 * CLAIM_UNTIL + 1);
@@ -72,7 +72,7 @@ fn payout_before_last_claim_deadline_is_reported() {
 }
 
 #[test]
-fn release_before_last_claim_deadline_is_reported() {
+fn releasing_reserved_funds_before_last_claim_deadline_is_reported() {
     let mut of = TwoGrants::new();
     of.world.clock_s = CLAIM_UNTIL + 1;
     let customer = Account::Customer(of.people[0].customer);
@@ -84,9 +84,10 @@ fn release_before_last_claim_deadline_is_reported() {
     );
 }
 
-/// A double spender's payment to a linked customer must wait, even under an untouched grant.
+/// A double spender's payment to a related customer must wait until other payees are paid, even
+/// under a grant that was not double-spent.
 #[test]
-fn payment_to_linked_customer_must_wait() {
+fn double_spenders_payment_to_related_customer_is_deferred() {
     let mut of = TwoGrants::new();
     let [payer, first, _] = &of.people;
     let link = [payer.customer, first.customer];
@@ -101,10 +102,10 @@ fn payment_to_linked_customer_must_wait() {
     assert_violates(&of.world.facts(), LossRule, "in which less was left");
 }
 
-/// A payment that is returned to the reserve may fund a waiting payment that did not fit on
-/// arrival.
+/// Money from a reversed payment may fund a double-spent payment that the reserved funds did not
+/// cover on arrival.
 #[test]
-fn returned_payment_may_fund_waiting_entry() {
+fn reversed_payment_may_fund_unpaid_double_spend() {
     let mut of = TwoGrants::new();
     let back = [(of.reserve(1), 900), (Account::Customer(of.people[1].customer), -900)];
     let paid = of.world.bank().transactions.iter().rev().find_map(|it| it.entry).unwrap();

@@ -41,7 +41,8 @@ fn seed(name: &str) -> [u8; 32] {
 }
 
 impl World {
-    /// Creates a scenario with one bank and a guarantee pool of 5,000.
+    /// Creates a scenario with one bank, which has 5,000 in its fund for compensating double
+    /// spends.
     pub(crate) fn new() -> Self {
         let definition = bytes(&file("network.json")["bytes"]);
         let network = Network::read(&definition).unwrap().id;
@@ -154,7 +155,7 @@ impl World {
         item
     }
 
-    /// Signs the payer's next payment under grant serial 1 and advances its log.
+    /// Signs the payer's next payment under its first spending grant and advances its log.
     pub(crate) fn pay(&mut self, payer: &mut Person, payee: &Person, amount: u64) -> SignedEntry {
         let draft = payer.next(1, amount);
         let made = self.sign(&payer.keys, &draft, &builders::payment(payee.keys.author));
@@ -274,7 +275,8 @@ impl World {
     }
 }
 
-/// Returns default grant terms: not bearer, no policy, starting at sequence 0.
+/// Returns default grant terms: not a bearer grant, no payee or category restrictions, and starting
+/// at sequence number 0.
 pub(crate) fn terms(serial: u16, limit: u64, guarantee: u64) -> Terms {
     // The enrolment grant (serial 0) never expires.
     let claim_until = if serial == 0 { u32::MAX } else { CLAIM_UNTIL };
@@ -305,7 +307,8 @@ impl Person {
     }
 }
 
-/// Creates three customers. The first has a spending grant of 1,000 with a guarantee of 500.
+/// Creates three customers. The first has a spending grant of 1,000, and the bank guarantees a
+/// further 500 if it double-spends.
 pub(crate) fn three_customers() -> (World, [Person; 3]) {
     let mut world = World::new();
     let people = [11, 12, 13].map(|number| world.person(number));

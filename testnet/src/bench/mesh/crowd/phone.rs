@@ -24,8 +24,8 @@ const READ_BUFFER_BYTES: usize = 4_096;
 /// Time without a frame from the gateway after which a sync session counts as finished.
 const SESSION_IDLE_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// A command for a phone task. The next one may be sent only after [`Event::Done`], except after
-/// [`PhoneCommand::Connect`].
+/// A command for a simulated phone. Wait for [`Event::Done`] before sending the next command,
+/// unless this one is [`PhoneCommand::Connect`].
 pub(super) enum PhoneCommand {
     Pay {
         body: Value,

@@ -1,4 +1,4 @@
-//! A village node with a single link and an in-memory store.
+//! A simulated phone's mesh node, with one peer connection and an in-memory store.
 
 use anyhow::Result;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;

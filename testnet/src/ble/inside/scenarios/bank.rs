@@ -15,8 +15,8 @@ pub(super) fn settles(guest: &mut Guest) -> Result<Observations> {
     let log = guest.payload.join("gateway.log");
     let args = ["--listen", "127.0.0.1:0", "--no-mdns"].map(str::to_owned);
     let mut gateway = Process::start(&guest.program("hundi-gateway"), &guest.bank(), &log, &args)?;
-    // The gateway detects that its journal was copied. Confirm that the copy is the latest, so that
-    // it resumes.
+    // The gateway stops signing when it detects that its journal was copied. Confirm that this copy
+    // is the latest, so that it resumes.
     let _: serde_json::Value = gateway.client().post("/v1/resume", &serde_json::json!({}))?;
     let bank = first_listening(gateway.client())?.to_string();
     let mut nodes: Vec<Node> = Vec::new();

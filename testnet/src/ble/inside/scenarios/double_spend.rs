@@ -4,7 +4,7 @@
 use super::super::{Guest, Observations};
 use anyhow::{Result, ensure};
 
-/// Amount paid to each stall.
+/// Amount that the double spender pays to each of the two market stalls.
 const AMOUNT: &str = "7.00";
 
 /// Checks that both stalls accept the conflicting payments, and that each holds a double-spend

@@ -170,8 +170,8 @@ fn set_adapter_state(what: &str) -> Result<()> {
     Ok(())
 }
 
-/// A wallet engine without its daemon, used to export offers and process responses. Persists
-/// nothing.
+/// A wallet engine without its daemon, used to export signed payments and process payees'
+/// responses. Persists nothing.
 struct Wallet {
     engine: hundi_engine::Engine,
     shelf: Overlay,

@@ -9,9 +9,11 @@ use std::time::{Duration, Instant};
 
 /// Log text that the payee's Bluetooth driver writes for each received fragment.
 const FRAGMENT_LOG: &str = "owner::connections: written address=";
-/// Number of fragments in a first-time payer's offer at BlueZ's MTU of 517.
+/// Number of Bluetooth fragments in a payment to a payee that has none of the payer's records yet,
+/// at BlueZ's MTU of 517.
 const FRAGMENTS: usize = 4;
-/// Number of times the payee is started. BlueZ picks one of six service layouts at random.
+/// Number of times the payee is started in the restart scenario. On each start, BlueZ picks one of
+/// six GATT service layouts at random.
 const STARTS: usize = 6;
 /// Time that the payer waits for a response to the interrupted payment, in seconds.
 const WAIT_S: u64 = 5;

@@ -12,7 +12,8 @@ pub(crate) struct Order {
     pub(super) is_manual: bool,
     pub(super) expires_at: u64,
     pub(super) is_cancelled: bool,
-    /// Every payment that placed a hold. All but the last have been released.
+    /// Every payment that put funds on hold for this order. All but the last have been returned to
+    /// their payers.
     pub(super) payments: Vec<Payment>,
     pub(super) captured: u64,
     pub(super) refunded: u64,
@@ -23,7 +24,8 @@ pub(super) struct Payment {
     pub(super) key: String,
     pub(super) id: String,
     pub(super) payer: Customer,
-    /// Time at which the hold is released, unless it is captured first.
+    /// Time at which the held funds return to the payer unless the merchant captures them first, in
+    /// Unix seconds.
     pub(super) until: u64,
     pub(super) stage: Stage,
 }
@@ -73,7 +75,8 @@ impl Order {
         }
     }
 
-    /// Returns the payment whose money is currently held or captured.
+    /// Returns the payment whose funds are on hold for this order or have been paid to the
+    /// merchant.
     pub(super) fn live_payment(&self, now: u64) -> Option<&Payment> {
         let is_live =
             matches!(self.status(now), Status::Processing | Status::Authorized | Status::Paid);

@@ -52,7 +52,8 @@ const PAYMENT_METHODS: [(Payee, Funds); 12] = [
     (Payee::Share, Funds::Account),
 ];
 const PRICE: u64 = 300;
-/// A price above half the offline limit, so that the payment needs both of the limit's grants.
+/// A price above half the offline limit. The limit consists of two spending grants, and this
+/// payment needs both.
 const PRICE_IN_PARTS: u64 = 55_000;
 
 fn text(value: &Value) -> &str {
@@ -131,7 +132,7 @@ fn outcome(mut response: Value) -> Value {
 
 #[test]
 #[ignore = "browser: needs page, netns"]
-fn shop_verifies_every_payment_method_in_every_link_state() {
+fn shop_verifies_every_payment_method_with_any_connectivity() {
     Namespaces::run("till", |street| {
         let bank = Counter::open().unwrap();
         let village = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
@@ -274,8 +275,8 @@ fn receipt_verifies_only_for_credited_payee() {
     let bill = ravi.verify(text(&lata.receipt(&last)["code"]));
     assert_eq!(bill["amount_minor"], 2 * PRICE);
 
-    // The shop is offline during a key rotation. Each share's receipt must still verify as the same
-    // payment.
+    // The shop is offline while the bank rotates its signing key. A receipt for a share of the
+    // split bill must still verify as the same payment.
     ravi.road.close();
     bank.close().unwrap();
     let gateway = Binaries::find().unwrap().gateway;

@@ -1,4 +1,4 @@
-//! Connection management for the owner task: opening, writing and closing.
+//! Connection management for the driver's event loop: opening, writing and closing.
 
 use hundi_transports::ble::advertisement::Beacon;
 use hundi_transports::ble::radio::{ConnectionId, Input, Role};
@@ -46,7 +46,7 @@ impl Owner {
         beacon: Option<Beacon>,
     ) {
         let connection = ConnectionId(self.next_id());
-        // The radio never has more than `unsent_max` writes outstanding.
+        // The radio state machine never has more than `unsent_max` writes outstanding.
         let (values, to_send) = mpsc::channel(self.config.radio.unsent_max.max(1));
         let (closing, closed) = oneshot::channel();
         let bytes_max = bearer.bytes_max();
@@ -103,8 +103,8 @@ impl Owner {
         self.connections.values().any(|open| open.address == address && ending(open))
     }
 
-    /// Queues a value for sending. The radio receives `Input::Sent` once it has been written or
-    /// dropped.
+    /// Queues a value for sending. The radio state machine receives `Input::Sent` once it has been
+    /// written or dropped.
     pub(super) fn transmit(&mut self, connection: ConnectionId, bytes: Vec<u8>) {
         let Some(open) = self.connections.get(&connection) else { return };
         let adapter = self.station.as_ref().map_or("", |station| station.adapter.name());
@@ -117,7 +117,7 @@ impl Owner {
             _ => false,
         };
         if !taken {
-            // Drop the value like a radio loss; the link retransmits it.
+            // Drop the value as if it were lost on air; the link retransmits it.
             self.pump.input(Input::Sent { connection });
         }
     }
@@ -133,14 +133,14 @@ impl Owner {
                 let notes = self.notes.clone();
                 self.tasks.spawn(async move {
                     sleep(FLUSH_DELAY).await;
-                    // Sending fails only if the owner task has stopped.
+                    // Sending fails only if the driver's event loop has stopped.
                     let _ = notes.send(TaskEvent::Gone { connection }).await;
                 });
             }
         }
     }
 
-    /// Removes a closed connection, releases its device and notifies the radio.
+    /// Removes a closed connection, disconnects its device and notifies the radio state machine.
     pub(super) fn handle_closed(&mut self, connection: ConnectionId) {
         if let Some(open) = self.connections.remove(&connection) {
             // After a local close, disconnect immediately. Otherwise give a remote central time to

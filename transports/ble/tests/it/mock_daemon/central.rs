@@ -32,7 +32,7 @@ fn incompatible_payee_is_retried_until_timeout() {
         assert!(matches!(next(&mut events).await, Some(Event::On { .. })));
         let started = Instant::now();
         let mut given_up = 0;
-        // Pay again if five seconds were too short for even one attempt.
+        // Retry the payment if five seconds were too short for even one connection attempt.
         while given_up == 0 || bluez.state.lock().unwrap().connects.is_empty() {
             assert!(started.elapsed() < PATIENCE, "no attempt");
             handle.pay(session, vec![16; 1_496], 5_000).await.unwrap();
@@ -47,7 +47,8 @@ fn incompatible_payee_is_retried_until_timeout() {
         let attempts = asked.connects.len();
         let most = started.elapsed().as_millis() / RETRY_INTERVAL_MIN.as_millis() + 1;
         assert!(attempts as u128 <= most, "{attempts} attempts, {most} allowed");
-        // The last attempt may have been cancelled before it read INFO.
+        // The last connection attempt may have been cancelled before it read the INFO
+        // characteristic.
         assert!(asked.reads <= attempts && asked.reads + 1 >= attempts);
         assert!(asked.disconnects + 1 >= attempts, "it lets go each time");
         assert!(asked.removed + 1 >= attempts, "BlueZ forgets it each time");

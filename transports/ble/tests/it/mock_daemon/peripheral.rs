@@ -95,7 +95,7 @@ fn mesh_peers_and_payer_share_gatt_service() {
         let write = bluez.characteristic(WRITE).await;
         let mut centrals = Centrals { started: Instant::now(), write, notified, centrals: vec![] };
 
-        // INFO contains the advertised beacon, with the current id.
+        // The INFO characteristic contains the advertised beacon, with the node's current id.
         let value = bluez.characteristic(INFO).await.read(1).await;
         let beacon = info::decode(&value).unwrap().beacon.unwrap();
         assert_eq!(beacon.fingerprint, fingerprint(&[9; 32], beacon.id));
@@ -156,7 +156,7 @@ fn mesh_peers_and_payer_share_gatt_service() {
         assert!(downs.contains(&(link_of(1), CloseReason::ClosedThere)), "{downs:?}");
         assert!(downs.contains(&(link_of(2), CloseReason::Cut)), "{downs:?}");
 
-        // A payer sends its offer in the first message and gets the receipt in response.
+        // A payer sends its payment in the first message and gets the receipt in response.
         let key = LinkKey::from_bytes([77; 32]);
         let session = Session { uuid: [5; 16], key: key.public(), psm: None };
         handle.invite(Some((session, key))).await.unwrap();

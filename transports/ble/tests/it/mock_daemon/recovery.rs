@@ -96,7 +96,8 @@ fn stale_connection_is_released_after_adapter_returns() {
         assert_eq!(next(&mut events).await, on());
         wait_until_running(&bluez).await;
         bluez.add_device_with_cached_services(1);
-        // An empty acknowledgement opens a link that then waits for its hello.
+        // An empty acknowledgement opens a link, which then waits for the central's first handshake
+        // bytes.
         bluez.characteristic(WRITE).await.write(1, vec![0x00, 0x20, 0, 0, 32]).await;
         bluez.set_powered(false);
         assert!(matches!(next(&mut events).await, Some(Event::Off(_))));
